@@ -231,15 +231,19 @@ strandlog_library(broker
     partition/retention.cc
     partition/time_index.cc
     partition/time_lookups.cc
+    queue/committed_states.cc
     queue/dead_jobs.cc
     queue/dead_letters.cc
     queue/delivery_state.cc
     queue/delivery_window.cc
     queue/delivery_window_admin.cc
     queue/delivery_window_reads.cc
+    queue/delivery_window_schedule.cc
+    queue/due_reads.cc
     queue/growth_watch.cc
     queue/job_index.cc
     queue/job_index_rows.cc
+    queue/job_indexes.cc
     queue/job_page.cc
     queue/not_before.cc
     queue/parked_spans.cc
@@ -253,6 +257,7 @@ strandlog_library(broker
     queue/queues.cc
     queue/record_cache.cc
     queue/record_chunk.cc
+    queue/record_read.cc
     queue/schedule.cc
     queue/unloaded_jobs.cc
     repair/cut_logs.cc

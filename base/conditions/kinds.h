@@ -71,6 +71,8 @@ inline constexpr ConditionKind kConditionKinds[] = {
      "The broker cannot reach a broker that others reach", 500},
     {"queue-holds-retention", "QUEUES.md#alerts",
      "Unfinished jobs keep records for more than twice their retention", 300'000},
+    {"queue-index-failing", "QUEUES.md#alerts",
+     "The index of a queue's scheduled jobs cannot be read or written", 10'000},
     {"queue-jobs-dropped", "QUEUES.md#alerts", "Unfinished jobs were deleted in the last 5 minutes",
      300'000},
     {"queue-jobs-dying", "QUEUES.md#alerts",

@@ -29,7 +29,7 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
       compactor({context.config, context.turn, context.store, context.replicas, context.catalog,
                  context.health, space, context.metrics, context.broker_state},
                 context.locator, context.reporter, worker),
-      queues(Queues::create(context, log, pool)) {}
+      queues(Queues::create(context, log, remote.sizes, pool)) {}
 
 void PartitionServices::on_read(const store::ReadDone& event) {
   log.on_read(event);

@@ -42,6 +42,8 @@ inline constexpr StatusMetric kStatusMetrics[] = {
     {"queue_window_records", "queue_window_records",
      "Unfinished records that queues track in memory."},
     {"queue_cache_bytes", "queue_cache_bytes", "Bytes of records that queues keep in memory."},
+    {"queue_index_bytes", "queue_index_bytes",
+     "Estimated bytes of the indexes of scheduled jobs, in the state store."},
     {"archive_uploads_total", "archive_uploads_total",
      "Objects with entries that this broker has uploaded."},
     {"archive_put_requests_total", "archive_put_requests_total",

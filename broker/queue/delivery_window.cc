@@ -18,6 +18,7 @@ void DeliveryWindow::set_rule(QueueRule rule) {
       rule.orders_keys != rule_.orders_keys || rule.reads_committed != rule_.reads_committed;
   rule_ = std::move(rule);
   if (rewinds) rewind();
+  follow_order();
   while (rule_.dead_letter_topic.empty() && !dying_.empty()) mark_dead(*dying_.begin());
 }
 
@@ -35,7 +36,7 @@ void DeliveryWindow::extend() {
 void DeliveryWindow::set_time(const QueueTime& time) {
   time_ = time;
   unloaded_.set_time(time.now);
-  state_.spans.set_time(time.is_confirmed ? time.wall_ms : 0);
+  if (state_.schedule.id == 0) state_.spans.set_time(due_until_ms());
   while (time.is_confirmed && !scheduled_.empty() && scheduled_.begin()->first <= time.wall_ms)
     enqueue(slots_.at(scheduled_.begin()->second));
   while (!retrying_.empty() && retrying_.begin()->first <= time.now)
@@ -68,7 +69,14 @@ Time DeliveryWindow::next_deadline() const {
   Time next = std::min(first_expiry_, unloaded_.next_deadline());
   if (!retrying_.empty()) next = std::min(next, retrying_.begin()->first);
   if (!time_.is_confirmed) return next;
-  int64_t wall_ms = state_.spans.next_time_ms().value_or(time_.wall_ms + kFarMs);
+  int64_t wall_ms = time_.wall_ms + kFarMs;
+  if (state_.schedule.id == 0) {
+    wall_ms = state_.spans.next_time_ms().value_or(wall_ms);
+  } else if (has_complete_index()) {
+    wall_ms = index_->next_count_ms().value_or(wall_ms);
+    if (const auto first = index_->first_due(); first && may_release())
+      wall_ms = std::min(wall_ms, first->ms);
+  }
   if (!scheduled_.empty()) wall_ms = std::min(wall_ms, scheduled_.begin()->first);
   return std::min(next, time_.now.plus_ms(std::min(wall_ms - time_.wall_ms, kFarMs)));
 }
@@ -116,7 +124,12 @@ void DeliveryWindow::leave_place(Slot& slot) {
     case Place::kRetrying:
       retrying_.erase({slot.retry_at, offset});
       break;
+    case Place::kUnread:
+      unread_.erase(offset);
+      --due_jobs_;
+      break;
     case Place::kAvailable:
+      due_jobs_ -= slot.was_parked ? 1 : 0;
       available_.erase(*available_.begin() == offset ? available_.begin()
                                                      : available_.find(offset));
       available_bytes_ -= slot.record.bytes;
@@ -137,7 +150,7 @@ void DeliveryWindow::enqueue(Slot& slot) {
   leave_place(slot);
   const QueuedRecord& record = slot.record;
   if (!slot.has_turn) return;
-  if (record.not_before_ms > (time_.is_confirmed ? time_.wall_ms : 0)) {
+  if (record.not_before_ms > due_until_ms()) {
     slot.place = Place::kScheduled;
     scheduled_.emplace(record.not_before_ms, record.offset);
   } else if (slot.retry_at > time_.now) {
@@ -146,7 +159,12 @@ void DeliveryWindow::enqueue(Slot& slot) {
   } else if (rule_.counts_failures && slot.abandons >= kSuspectAbandons) {
     slot.place = Place::kSuspect;
     suspects_.insert(record.offset);
+  } else if (slot.is_unread) {
+    slot.place = Place::kUnread;
+    unread_.insert(record.offset);
+    ++due_jobs_;
   } else {
+    due_jobs_ += slot.was_parked ? 1 : 0;
     slot.place = Place::kAvailable;
     available_.insert(available_.end(), record.offset);
     available_bytes_ += record.bytes;

@@ -1,4 +1,5 @@
-// DeliveryWindow: a leader's view of the unfinished records of one queue in one partition. Pure.
+// DeliveryWindow: a leader's view of the unfinished records of one queue in one partition.
+// Pure, apart from its JobIndex.
 #pragma once
 
 #include <map>
@@ -9,6 +10,7 @@
 #include "base/env.h"
 #include "broker/common/queue_settings.h"
 #include "broker/queue/delivery_state.h"
+#include "broker/queue/job_index.h"
 #include "broker/queue/unloaded_jobs.h"
 
 namespace strandlog::broker {
@@ -38,6 +40,9 @@ class DeliveryWindow {
     size_t dead_ranges = SIZE_MAX;
     size_t demand = SIZE_MAX;   ///< it reads until more jobs than this are available
     int64_t retention_ms = -1;  ///< of the topic
+    size_t due_jobs = SIZE_MAX;      ///< it releases no more while so many wait for workers
+    size_t unsaved_jobs = SIZE_MAX;  ///< in the index
+    uint64_t max_unpacked_bytes = 0;
   };
   /// Where the window wants records from.
   struct Read {
@@ -78,6 +83,26 @@ class DeliveryWindow {
   /// The log now begins at `start`. Returns the number of unfinished offsets below it.
   uint64_t drop_below(Offset start);
   size_t size() const { return slots_.size(); }
+
+  // ---- the schedule: delivery_window_schedule.cc
+  /// From now on, it parks jobs in the schedule instead of in spans. Requires feature level 22.
+  /// Without an index, it neither reads past a stored schedule nor releases its jobs.
+  void use_index(JobIndex& index);
+  bool has_parked_jobs() const {
+    return !state_.schedule.is_empty() || !state_.active_spans().empty();
+  }
+  /// Gives slots to jobs that are due. True if it has more to do at once.
+  bool release_due();
+  /// Released jobs whose records are not in memory. They hold up only their keys.
+  const std::set<Offset>& unread() const { return unread_; }
+  bool has_unread(Offset begin, Offset end) const;
+  uint32_t bytes_of(Offset offset) const { return slots_.at(offset).record.bytes; }
+  /// The records in this range are in memory.
+  void mark_read(Offset begin, Offset end);
+  bool was_parked(Offset offset) const { return slots_.at(offset).was_parked; }
+  /// Requires an available job that was_parked().
+  void mark_unread(Offset offset);
+  const UnloadedJobs& unloaded() const { return unloaded_; }
 
   // ---- the order of keys when partitions are added: delivery_window_reads.cc
   /// Jobs from `end` on wait until end_growth(), if the topic has grown.
@@ -170,6 +195,7 @@ class DeliveryWindow {
     kBehindKey,
     kScheduled,
     kRetrying,
+    kUnread,
     kAvailable,
     kSuspect,
     kLocked,
@@ -186,6 +212,8 @@ class DeliveryWindow {
     bool has_turn = true;  ///< one slot of each key has it
     bool was_excused = false;
     bool has_own_delay = false;
+    bool was_parked = false;  ///< in the schedule
+    bool is_unread = false;
 
     uint16_t failures() const { return deliveries - excused; }
   };
@@ -222,21 +250,49 @@ class DeliveryWindow {
       const std::vector<wire::Acknowledgement>& all, Member member) const;
 
   // delivery_window_reads.cc
+  size_t free_slots() const;
   bool wants_jobs(size_t demand) const;
+  std::optional<Offset> next_due_span(Offset from) const {
+    return state_.schedule.id == 0 ? state_.spans.next_due(from) : std::nullopt;
+  }
   Offset readable_end(Offset end) const;
   bool has_room_for_key(uint64_t key) const;
   size_t slots_of_key(uint64_t key, size_t limit) const;
   void put_key(const ParkedKey& parked);
   /// Gives the record a slot, with what the state knows of it.
-  void load(const QueuedRecord& record, Time retry_at = {});
-  void unpark(const QueuedRecord& record);
+  void load(const QueuedRecord& record, Time retry_at = {}, bool is_unread = false);
+  void unpark(const QueuedRecord& record, bool is_unread = false);
   void skip_to(Offset end);
-  /// The next record of the log.
-  void add(const QueuedRecord& record);
+  /// The next record of the log. False if it must wait for the index.
+  bool add(const QueuedRecord& record);
   size_t feed_cursor(const RecordRun& run);
   size_t feed_unloaded(const RecordRun& run);
   size_t feed_keys(const RecordRun& run);
   void unload_retries();
+
+  // delivery_window_schedule.cc
+  enum class Parking : uint8_t { kPassed, kParked, kUndecided };
+  int64_t due_until_ms() const { return time_.is_confirmed ? time_.wall_ms : 0; }
+  bool has_complete_index() const {
+    return index_ != nullptr && index_->is_complete(state_.schedule);
+  }
+  /// Keys that are parked from an earlier order keep the schedule ordered until they have drained.
+  bool orders_schedule() const { return rule_.orders_keys || !state_.keys.all().empty(); }
+  bool may_read_past_schedule() const;
+  bool may_have_due_jobs() const;
+  bool may_release() const;
+  Schedule& edit_schedule();
+  /// Every replica builds its index again.
+  void renew_schedule();
+  void follow_order();
+  void begin_schedule(Offset offset);
+  Parking park(const QueuedRecord& record);
+  void release(const ScheduledJob& job);
+  void set_schedule_begin(Offset begin);
+  uint64_t drop_parked_below(Offset start);
+  void purge_schedule();
+  void list_schedule(Offset from, std::optional<wire::ListedJobs::State> state, size_t limit,
+                     std::vector<wire::ListedJobs>& all) const;
 
   DeliveryState state_;
   QueueRule rule_;
@@ -257,9 +313,14 @@ class DeliveryWindow {
   bool has_late_holders_ = false;  ///< a lock has expired in this term
   Time first_expiry_{INT64_MAX};   ///< no lock expires earlier, or is due to be stored
   Endings endings_;
+  JobIndex* index_ = nullptr;
+  std::set<Offset> unread_;
+  size_t due_jobs_ = 0;                 ///< those that were parked, and are unread or available
+  bool has_stale_begin_ = false;        ///< the schedule's first job may have been released
+  std::optional<Time> reorder_behind_;  ///< see Schedule::has_lost_jobs
   bool stores_own_delays_ = false;
   std::vector<DeliveryRange> changes_;
-  bool has_new_counts_ = false;  ///< the state's `forgotten`, `partitions` or `growths`
+  bool has_new_counts_ = false;  ///< the state's `forgotten`, `partitions`, `growths` or `schedule`
 };
 
 }  // namespace strandlog::broker

@@ -14,15 +14,20 @@ QueueCounts DeliveryWindow::counts(Offset log_end) const {
         unloaded_.all().at(begin).end.value - begin.value;
   }
   counts.waiting = std::max(log_end, cursor_).value - state_.done_count() - counts.unfinished();
-  for (const auto& [begin, span] : state_.spans.all())
+  for (const auto& [begin, span] : state_.active_spans())
     (span.last_ms <= time_.wall_ms ? counts.waiting : counts.delayed) += span.count;
   for (const auto& [key, parked] : state_.keys.all()) counts.waiting += parked.count;
+  const Schedule& schedule = state_.schedule;
+  const uint64_t waiting = std::min(
+      schedule.count, schedule.behind.count() + (has_complete_index() ? index_->due_jobs() : 0));
+  counts.waiting += waiting;
+  counts.delayed += schedule.count - waiting;
   const auto consider = [&](Offset offset) {
     const QueuedRecord& record = slots_.at(offset).record;
     const int64_t age_ms = time_.wall_ms - std::max(record.appended_ms, record.not_before_ms);
     if (age_ms > 0) counts.oldest_ms = std::max(counts.oldest_ms, static_cast<uint64_t>(age_ms));
   };
-  for (const std::set<Offset>* offsets : {&available_, &suspects_, &dying_}) {
+  for (const std::set<Offset>* offsets : {&available_, &unread_, &suspects_, &dying_}) {
     if (!offsets->empty()) consider(*offsets->begin());
   }
   if (!locks_.empty()) consider(locks_.begin()->first);
@@ -78,7 +83,7 @@ std::vector<wire::ListedJobs> DeliveryWindow::list(Offset from, Offset log_end,
     if (range.is_urgent) jobs.state = known->is_dying() ? kDying : kInFlight;
     return jobs;
   });
-  add_each(state_.spans.all().begin(), state_.spans.all().end(), [&](const auto& one) {
+  add_each(state_.active_spans().begin(), state_.active_spans().end(), [&](const auto& one) {
     const ParkedSpan& span = one.second;
     return wire::ListedJobs{{span.begin, span.end},
                             span.count,
@@ -91,6 +96,7 @@ std::vector<wire::ListedJobs> DeliveryWindow::list(Offset from, Offset log_end,
     const ParkedKey& parked = *state_.keys.find(one.second);
     return wire::ListedJobs{{parked.begin, parked.end}, parked.count};
   });
+  list_schedule(from, state, limit, all);
   const auto dead = state_.dead_jobs.within({from, Offset{UINT64_MAX}}, limit);
   add_each(dead.begin(), dead.end(), [](const wire::JobRange& range) {
     return wire::ListedJobs{range, length_of(range), kDead};
@@ -122,6 +128,7 @@ uint64_t DeliveryWindow::forget_dead(const std::vector<wire::JobRange>& ranges) 
 
 void DeliveryWindow::purge(Offset end) {
   state_.spans.drop_below(cursor_);
+  purge_schedule();
   while (!state_.keys.all().empty()) put_key({state_.keys.all().begin()->first});
   for (auto next = unloaded_.all().begin(); next != unloaded_.all().end();) {
     const UnloadedJobs::Range range = next++->second;

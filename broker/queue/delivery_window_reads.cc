@@ -43,6 +43,9 @@ void DeliveryWindow::rewind() {
     unloaded_.add({range.begin, range.end, time_.now.plus_ms(wait_ms), range.retry_at_ms,
                    range.status != DeliveryRange::Status::kRetry});
   }
+  // The schedule does not park a job below its end, so those must not pass the cursor again.
+  if (const Offset end = state_.schedule.end; cursor_ < end)
+    unloaded_.add({std::exchange(cursor_, end), end});
 }
 
 void DeliveryWindow::set_limits(const Limits& limits) {
@@ -67,9 +70,15 @@ void DeliveryWindow::unload_retries() {
   }
 }
 
+// Below feature level 22, scheduled jobs may have taken all slots of an ordered queue.
+size_t DeliveryWindow::free_slots() const {
+  const size_t used =
+      slots_.size() - (index_ != nullptr ? std::min(scheduled_.size(), limits_.slots) : 0);
+  return limits_.slots - std::min(used, limits_.slots);
+}
+
 bool DeliveryWindow::wants_jobs(size_t demand) const {
-  return slots_.size() < limits_.slots && available_.size() <= demand &&
-         available_bytes_ < kReadAheadBytes;
+  return free_slots() > 0 && available_.size() <= demand && available_bytes_ < kReadAheadBytes;
 }
 
 Offset DeliveryWindow::readable_end(Offset end) const {
@@ -83,7 +92,7 @@ std::optional<DeliveryWindow::Read> DeliveryWindow::next_read(Offset begin, Offs
     return Read{kUnloaded, *at};
   if (rule_.orders_keys && !unloaded_.all().empty()) {
     const Offset first = unloaded_.all().begin()->first;
-    const bool can_read = slots_.size() < limits_.slots && first >= begin;
+    const bool can_read = free_slots() > 0 && first >= begin;
     return can_read ? std::optional(Read{kUnloaded, first}) : std::nullopt;
   }
   const bool is_wanted = wants_jobs(limits_.demand);
@@ -100,25 +109,27 @@ std::optional<DeliveryWindow::Read> DeliveryWindow::next_read(Offset begin, Offs
   if (state_.range_count() >= limits_.ranges) return oldest;
   if (const auto at = idle_keys_.lower_bound({begin, 0}); at != idle_keys_.end())
     consider({kKey, at->first});
-  if (const auto from = state_.spans.next_due(begin)) consider({kSpan, *from});
+  if (const auto from = next_due_span(begin)) consider({kSpan, *from});
   if (oldest || cursor_ < begin || cursor_ >= readable_end(end) ||
-      state_.spans.all().size() >= kMaxUnjoinedSpans)
+      state_.active_spans().size() >= kMaxUnjoinedSpans || !may_read_past_schedule())
     return oldest;
-  const bool searches = !state_.spans.all().empty() && wants_jobs(kAvailableWhileParking);
+  const bool searches = has_parked_jobs() && wants_jobs(kAvailableWhileParking);
   return is_wanted || searches ? std::optional(Read{kCursor, cursor_}) : std::nullopt;
 }
 
 bool DeliveryWindow::is_stalled(Offset end) const {
   if (!available_.empty() || rule_.is_paused || next_read({}, end)) return false;
-  return cursor_ < end || !unloaded_.due().empty() || !idle_keys_.empty() ||
-         state_.spans.next_due({});
+  if (state_.schedule.id != 0 && index_ == nullptr) return false;
+  if (unread_.empty() && may_have_due_jobs()) return true;
+  return cursor_ < end || !unloaded_.due().empty() || !idle_keys_.empty() || next_due_span({});
 }
 
 bool DeliveryWindow::needs(Offset begin, Offset end) const {
   if (end <= state_.first_unfinished()) return false;
   const auto slot = slots_.lower_bound(begin);
   return end > cursor_ || (slot != slots_.end() && slot->first < end) ||
-         unloaded_.overlaps(begin, end) || state_.size() > state_.range_count();
+         unloaded_.overlaps(begin, end) || !state_.active_spans().empty() ||
+         !state_.keys.all().empty();
 }
 
 size_t DeliveryWindow::feed(const Read& read, const RecordRun& run) {
@@ -132,8 +143,7 @@ size_t DeliveryWindow::feed(const Read& read, const RecordRun& run) {
     case Read::For::kSpan:
       break;
   }
-  for (const QueuedRecord& record : state_.spans.release(run, limits_.slots - slots_.size()))
-    unpark(record);
+  for (const QueuedRecord& record : state_.spans.release(run, free_slots())) unpark(record);
   return run.records.size();
 }
 
@@ -142,11 +152,9 @@ size_t DeliveryWindow::feed_cursor(const RecordRun& run) {
   size_t count = 0;
   for (const QueuedRecord& record : run.records) {
     if (record.offset >= end) break;
-    const size_t demand = state_.spans.all().empty()
-                              ? limits_.demand
-                              : std::max(limits_.demand, kAvailableWhileParking);
-    if (!wants_jobs(demand)) return count;
-    add(record);
+    const size_t demand =
+        has_parked_jobs() ? std::max(limits_.demand, kAvailableWhileParking) : limits_.demand;
+    if (!wants_jobs(demand) || !add(record)) return count;
     ++count;
   }
   skip_to(end);
@@ -157,22 +165,29 @@ void DeliveryWindow::skip_to(Offset end) {
   if (end > cursor_) change({std::exchange(cursor_, end), end});
 }
 
-void DeliveryWindow::add(const QueuedRecord& record) {
+bool DeliveryWindow::add(const QueuedRecord& record) {
+  const Parking parking = index_ != nullptr ? park(record) : Parking::kPassed;
+  if (parking == Parking::kUndecided) return false;
   skip_to(record.offset);
   cursor_ = record.offset.plus(1);
-  if (!state_.is_extended) return load(record);
   const ParkedKey* parked = state_.keys.find(record.key);
-  const bool is_ordered = parked != nullptr || (rule_.orders_keys && record.key != 0);
-  if (!is_ordered && state_.spans.is_late(record)) {
+  const bool is_ordered =
+      state_.is_extended && (parked != nullptr || (rule_.orders_keys && record.key != 0));
+  const bool uses_spans = state_.is_extended && index_ == nullptr;
+  if (uses_spans && !is_ordered && state_.spans.is_late(record)) {
     if (!is_mutant(Mutant::kQueueForgetsParkedJobs)) state_.spans.park(record, rule_.orders_keys);
-    return change({record.offset, cursor_});
+  } else if (parking == Parking::kPassed) {
+    if (uses_spans) state_.spans.pass(record);
+    // A key is parked behind one of its slots, so there are no more parked keys than slots.
+    if (!is_ordered || (!parked && has_room_for_key(record.key))) {
+      load(record);
+      return true;
+    }
+    put_key({record.key, parked ? parked->begin : record.offset, cursor_,
+             parked ? parked->count + 1 : 1});
   }
-  state_.spans.pass(record);
-  // A key is parked behind one of its slots, so there are no more parked keys than slots.
-  if (!is_ordered || (!parked && has_room_for_key(record.key))) return load(record);
-  put_key({record.key, parked ? parked->begin : record.offset, cursor_,
-           parked ? parked->count + 1 : 1});
   change({record.offset, cursor_});
+  return true;
 }
 
 // The fuller the window is, the fewer slots a key gets. Half of them stay free for other keys.
@@ -197,20 +212,21 @@ void DeliveryWindow::put_key(const ParkedKey& parked) {
   if (has_jobs && slots_of_key(parked.key, 1) == 0) idle_keys_.emplace(parked.begin, parked.key);
 }
 
-void DeliveryWindow::unpark(const QueuedRecord& record) {
+void DeliveryWindow::unpark(const QueuedRecord& record, bool is_unread) {
   const DeliveryRange* known = state_.find(record.offset);
   const bool is_done =
       known ? known->status == DeliveryRange::Status::kDone : record.offset < state_.start();
   if (!is_done) return;  // it is undecodable, and was not parked
   change({record.offset, record.offset.plus(1), DeliveryRange::Status::kRetry});
-  load(record);
+  load(record, {}, is_unread);
   if (record.not_before_ms == QueuedRecord::kUnreadableTime)
     give_up(slots_.find(record.offset), DeliveryRange::Status::kUnreadableTime);
 }
 
-void DeliveryWindow::load(const QueuedRecord& record, Time retry_at) {
+void DeliveryWindow::load(const QueuedRecord& record, Time retry_at, bool is_unread) {
   const auto added = slots_.emplace_hint(slots_.end(), record.offset, Slot{record, retry_at});
   Slot& slot = added->second;
+  slot.was_parked = slot.is_unread = is_unread;
   if (!rule_.orders_keys || is_mutant(Mutant::kQueueIgnoresKeys)) slot.record.key = 0;
   if (const uint64_t key = slot.record.key; key != 0) {
     slot.has_turn = slots_of_key(key, 1) == 0;
@@ -239,13 +255,13 @@ size_t DeliveryWindow::feed_unloaded(const RecordRun& run) {
   Offset end = std::min(range.end, run.end);
   std::span records(run.records.begin(),
                     std::ranges::lower_bound(run.records, end, {}, &QueuedRecord::offset));
-  if (!range.is_urgent && records.size() > limits_.slots - slots_.size()) {
-    end = records[limits_.slots - slots_.size()].offset;
-    records = records.first(limits_.slots - slots_.size());
+  if (!range.is_urgent && records.size() > free_slots()) {
+    end = records[free_slots()].offset;
+    records = records.first(free_slots());
   }
-  const bool parks = state_.is_extended && !rule_.orders_keys && !range.is_urgent &&
-                     state_.keys.all().empty() && time_.is_confirmed &&
-                     state_.spans.park_apart(records);
+  const bool parks = state_.is_extended && index_ == nullptr && state_.schedule.id == 0 &&
+                     !rule_.orders_keys && !range.is_urgent && state_.keys.all().empty() &&
+                     time_.is_confirmed && state_.spans.park_apart(records);
   for (const QueuedRecord& record : records) {
     if (parks && state_.spans.is_late(record)) continue;
     change({range.begin, record.offset});
@@ -273,8 +289,7 @@ size_t DeliveryWindow::feed_keys(const RecordRun& run) {
     const auto found = open.find(record.key);
     if (found == open.end() || record.offset < found->second.begin) continue;
     ParkedKey& parked = found->second;
-    if (record.offset < parked.end && slots_.size() < limits_.slots &&
-        has_room_for_key(record.key)) {
+    if (record.offset < parked.end && free_slots() > 0 && has_room_for_key(record.key)) {
       unpark(record);
       if (parked.count > 1) --parked.count;
       continue;
@@ -304,7 +319,9 @@ uint64_t DeliveryWindow::drop_below(Offset start) {
   }
   change({state_.start(), start});
   cursor_ = std::max(cursor_, start);
-  uint64_t dropped = state_.done_count() - done + state_.spans.drop_below(start);
+  uint64_t dropped =
+      state_.done_count() - done +
+      (state_.schedule.id == 0 ? state_.spans.drop_below(start) : drop_parked_below(start));
   const auto& keys = state_.keys.by_begin();
   while (!keys.empty() && keys.begin()->first < start) {
     const ParkedKey parked = *state_.keys.find(keys.begin()->second);
@@ -337,7 +354,8 @@ uint32_t DeliveryWindow::ordered_partitions() const {
   const auto& [partitions, offset] = state_.growths.front();
   const bool is_finished = cursor_ >= offset && unloaded_.all().empty() && idle_keys_.empty() &&
                            available_.empty() && suspects_.empty() && locks_.empty() &&
-                           retrying_.empty() && dying_.empty();
+                           retrying_.empty() && dying_.empty() && unread_.empty() &&
+                           !may_have_due_jobs();
   return is_finished ? partitions : partitions - 1;
 }
 

@@ -1,6 +1,7 @@
 // QueueContext: what the queues of all partitions of one event loop share.
 #pragma once
 
+#include <array>
 #include <map>
 #include <memory>
 #include <optional>
@@ -32,11 +33,14 @@ class UsageShare {
   uint64_t own_ = 0;
 };
 
+class JobIndexes;
+
 struct QueueContext : ShardContext {
   static constexpr uint64_t kMaxReads = 16;
 
   PartitionLog& log;
   JobPool* pool = nullptr;
+  JobIndexes* indexes = nullptr;
   std::set<Uid> changed = {};          ///< partitions that have work to do
   std::set<Uid> decoding = {};         ///< those that wait for the pool
   std::map<uint64_t, Uid> loads = {};  ///< by the tickets of their reads
@@ -48,6 +52,9 @@ struct QueueContext : ShardContext {
   uint64_t state_size = 0;
   uint64_t cached_bytes = 0;
   uint64_t reads = 0;
+  std::array<uint64_t, 2> due_reads = {};  ///< local and remote
+  uint64_t index_reads = 0;
+  uint64_t unsaved_jobs = 0;  ///< of the indexes
   uint64_t dead_letter_writes = 0;
   uint64_t bytes_on_full_disks = 0;
 

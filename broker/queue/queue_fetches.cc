@@ -203,6 +203,7 @@ bool QueueFetches::take(Pending& pending, Item& item, const QueuePartitions::Led
   item.is_reading = !opened.ok() && opened.error().code == Code::kBusy;
   if (!opened.ok()) return false;
   QueueReader& reader = **opened;
+  reader.open_index();
   DeliveryWindow& window = reader.window();
   const QueueRule& rule = window.rule();
   pending.lock_ms = rule.lock_ms;

@@ -3,6 +3,7 @@
 #include "broker/catalog/backup_rows.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
+#include "broker/queue/job_indexes.h"
 
 namespace strandlog::broker {
 namespace {
@@ -17,9 +18,12 @@ Offset coming_log_start(const Replicas& replicas, const Replica& replica) {
 
 constexpr size_t kMaxExportedBytes = 4u << 20;  // and one more item
 
-Result<QueueReader*> take_copy(const QueuePartitions::Led& led, QueueReader& reader,
-                               const wire::QueueOffsetsRequest& request, size_t item) {
+Result<QueueReader*> take_copy(QueueContext& context, const QueuePartitions::Led& led,
+                               QueueReader& reader, const wire::QueueOffsetsRequest& request,
+                               size_t item) {
   ASSIGN(DeliveryState state, import_delivery(request.items[item].delivery));
+  TRY(require_feature_level(context.catalog, state.feature_level(),
+                            "the source's state of this queue"));
   if (state.extent() > led.replica->high_watermark)
     return Error{Code::kOutOfRange, "the queue's state is ahead of the copied records"};
   const DeliveryState& present = reader.window().state();
@@ -30,6 +34,13 @@ Result<QueueReader*> take_copy(const QueuePartitions::Led& led, QueueReader& rea
     reader.window().set_origin(state.origin);
     reader.take_over();
     return &reader;
+  }
+  // The indexes stay valid for as long as each copy continues the one before.
+  if (Schedule& schedule = state.schedule; schedule.id != 0) {
+    const Schedule& old = present.schedule;
+    const bool continues = old.copy_of == schedule.id && old.begin <= schedule.begin &&
+                           old.end <= schedule.end && old.released <= schedule.released;
+    schedule.copy_of = std::exchange(schedule.id, continues ? old.id : context.indexes->new_id());
   }
   return &led.queues->replace(*led.replica, request.queue, {reader.id(), std::move(state)});
 }
@@ -138,7 +149,7 @@ void QueueOffsets::begin(Pending& pending, size_t item) {
     }
   }
   if (reader.ok() && request.copied_by != 0 && !request.items[item].delivery.empty())
-    reader = take_copy(led, **reader, request, item);
+    reader = take_copy(context_, led, **reader, request, item);
   if (!reader.ok()) {
     if (reader.error().code != Code::kBusy) result.error = queue_error(reader.error());
     return;

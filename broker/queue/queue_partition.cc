@@ -5,6 +5,7 @@
 #include "base/mutant.h"
 #include "broker/catalog/backup_rows.h"
 #include "broker/catalog/queue_registry.h"
+#include "broker/queue/job_indexes.h"
 
 namespace strandlog::broker {
 namespace {
@@ -35,6 +36,9 @@ bool QueuePartition::load(const Replica& replica) {
   if (!loaded) return false;
   is_loaded_ = true;
   for (auto& [name, queue] : *loaded) {
+    // The replicas' indexes may have followed the entries that are lost.
+    if (uint64_t& id = queue.state.schedule.id; id != 0 && log_.has_lost_state())
+      id = context_.indexes->new_id();
     const auto added = readers_.try_emplace(name, context_, spec_, log_, name, std::move(queue));
     added.first->second.is_new = log_.has_lost_state();  // later changes need a base
   }
@@ -118,6 +122,12 @@ void QueuePartition::advance(const Replica& replica) {
 QueueReader* QueuePartition::find(const std::string& queue) {
   const auto found = readers_.find(queue);
   return found != readers_.end() && found->second.is_active ? &found->second : nullptr;
+}
+
+const DeliveryState* QueuePartition::indexed_state(const std::string& queue) const {
+  const auto found = readers_.find(queue);
+  return found != readers_.end() && found->second.uses_index() ? &found->second.window().state()
+                                                               : nullptr;
 }
 
 Result<QueueReader*> QueuePartition::open(const Replica& replica, const std::string& queue,

@@ -20,6 +20,8 @@ class QueuePartition {
 
   /// Null if the queue has no state here.
   QueueReader* find(const std::string& queue);
+  /// The state that the queue's index follows, if this leader may change its schedule.
+  const DeliveryState* indexed_state(const std::string& queue) const;
   /// Gives the queue its start offset if it has none. After an error, a later call may succeed:
   /// kBusy while the state is loaded, and kNotFound until this broker's catalog has the queue.
   Result<QueueReader*> open(const Replica& replica, const std::string& queue,

@@ -6,6 +6,8 @@
 #include "broker/catalog/link_rows.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/counters.h"
+#include "broker/queue/due_reads.h"
+#include "broker/queue/job_indexes.h"
 
 namespace strandlog::broker {
 namespace {
@@ -20,6 +22,7 @@ constexpr size_t kMaxWindowRecords = 50'000;
 constexpr size_t kMaxPartitionRecords = 500'000, kMaxPartitionRanges = 400'000;
 constexpr size_t kMaxPartitionDeadRanges = 100'000;
 constexpr size_t kMinRanges = 8192;
+constexpr size_t kMinDueJobs = 32;
 constexpr int64_t kReserveMs = 5000;
 }  // namespace
 
@@ -50,7 +53,15 @@ bool QueueReader::follows_link() const {
          });
 }
 
+void QueueReader::open_index() {
+  if (index_ || context_.catalog.feature_level() < kLevelJobIndexes) return;
+  index_ = context_.indexes->open(spec_.uid, name_);
+  window_.use_index(*index_);
+  context_.changed.insert(spec_.uid);
+}
+
 void QueueReader::take_over() {
+  open_index();
   const QueueOrigin taken{topic_link_ != 0 ? topic_link_ : window_.state().origin.link, true};
   if (taken.link == 0 || window_.state().origin == taken) return;
   window_.set_origin(taken);
@@ -94,6 +105,8 @@ void QueueReader::advance(const Replica& replica, size_t queues) {
   if (context_.catalog.feature_level() >= kLevelJobIndexes) window_.store_own_delays();
   window_.set_time(time());
   const bool is_copy = follows_link();
+  // A copy that changes its schedule needs a new index when the link replaces it.
+  if (!is_copy) open_index();
   if (is_copy) {
     window_.drop_below(context_.replicas.log_start(replica));
     window_.take_endings();
@@ -105,6 +118,7 @@ void QueueReader::advance(const Replica& replica, size_t queues) {
   growth_.advance(replica);
   if (cache_.poll(window_)) context_.changed.insert(spec_.uid);  // requests may wait for it
   fill_window();
+  read_due_jobs(window_, cache_, local_start_);
   const std::optional<Offset> dying = is_copy ? std::nullopt : dead_letters_.advance();
   auto wanted = next_read({}, dying);
   needs_read_ = wanted || window_.next_read({}, end_);
@@ -144,6 +158,8 @@ void QueueReader::report_deaths() {
 
 bool QueueReader::is_stalled() const {
   if (window_.is_stalled(end_)) return true;
+  if (!window_.unread().empty() && (cache_.failed_due_read(false) || cache_.failed_due_read(true)))
+    return true;
   const auto read = window_.next_read({}, end_);
   return read && read->from < prompt_start();
 }
@@ -185,6 +201,14 @@ void QueueReader::update_limits() {
     limits.slots = std::min(limits.slots, std::max(kMinWindowRecords, share));
   }
   if (context_.state_size >= 2 * budget) limits.ranges = std::min(limits.ranges, kMinRanges);
+  // Jobs that wait for a failing archive must not keep the local ones in the schedule.
+  const bool awaits_archive = cache_.failed_due_read(true) && window_.has_unread({}, local_start_);
+  limits.due_jobs = std::min(awaits_archive ? SIZE_MAX
+                             : demand_ == 0 ? 1
+                                            : std::max(2 * demand_, kMinDueJobs),
+                             limits.slots / 2);
+  limits.unsaved_jobs = context_.indexes->unsaved_limit();
+  limits.max_unpacked_bytes = std::min<uint64_t>(context_.config.max_unpacked_bytes, UINT32_MAX);
   window_.set_limits(limits);
 }
 
@@ -207,6 +231,8 @@ void QueueReader::fill_window() {
     if (read->purpose == DeliveryWindow::Read::For::kCursor)
       rest_ = {cursor, std::max(cursor, chunk->end()), chunk->records_from(cursor).size()};
   }
+  const bool has_more_due = window_.release_due();
+  if (mark_cached_jobs(window_, cache_) || has_more_due) context_.changed.insert(spec_.uid);
   records_.set(window_.size());
   windows_.set(window_.size() >= kMinWindowRecords ? 1 : 0);
   state_size_.set(window_.state().size());
@@ -223,18 +249,25 @@ std::optional<RecordCache::Wanted> QueueReader::next_read(Offset begin,
       return {{suspect, kShortReadBytes, true}};
   }
   const std::set<Offset>& available = window_.available();
-  const auto oldest = available.lower_bound(begin);
+  auto oldest = available.lower_bound(begin);
+  while (demand_ > 0 && oldest != available.end() && window_.was_parked(*oldest) &&
+         cache_.find(*oldest) == nullptr)
+    window_.mark_unread(*oldest++);
   if (demand_ > 0 && window_.may_lock() && oldest != available.end()) {
     const RecordChunk* first = cache_.find(*oldest);
     if (first == nullptr) return {{*oldest, kShortReadBytes, true}};
     const auto next = available.lower_bound(first->end());
-    if (next != available.end() && cache_.find(*next) == nullptr)
+    if (next != available.end() && !window_.was_parked(*next) && cache_.find(*next) == nullptr)
       return {{*next, kShortReadBytes, false}};
   }
   const auto read = window_.next_read(begin, end_);
   if (!read || cache_.find(read->from) != nullptr) return std::nullopt;
+  if (read->purpose == DeliveryWindow::Read::For::kUnloaded &&
+      is_lone_unloaded(window_, read->from))
+    return {
+        {.from = read->from, .bytes = 1, .is_urgent = oldest == available.end(), .is_exact = true}};
   const bool is_long = read->purpose == DeliveryWindow::Read::For::kCursor &&
-                       (demand_ > 0 || !window_.state().spans.all().empty());
+                       (demand_ > 0 || window_.has_parked_jobs());
   return {{read->from, is_long ? kLongReadBytes : kShortReadBytes, oldest == available.end()}};
 }
 
@@ -257,6 +290,9 @@ QueueReader::Taken QueueReader::take(DeliveryWindow::Member member, Budget& budg
     Offset after = chunk ? chunk->end() : cache_.next_after(*next);
     if (chunk != nullptr) {
       take_from(*chunk, member, budget, taken);
+    } else if (window_.was_parked(*next)) {
+      after = *next;
+      window_.mark_unread(after);
     } else if (*next < prompt_start()) {
       after = std::min(after, prompt_start());
     } else if (taken.ranges.empty()) {

@@ -48,7 +48,9 @@ class QueueReader {
   /// Returns the number of jobs that it has ended.
   uint64_t purge();
   /// A read may make more records available in a moment.
-  bool is_reading() const { return needs_read_ || cache_.is_reading(); }
+  bool is_reading() const {
+    return needs_read_ || cache_.is_reading() || !window_.unread().empty();
+  }
   /// Nothing while the log's gaps are being searched.
   std::optional<QueueCounts> counts() const;
   /// A limit or the archive keeps records from workers that could take them.
@@ -59,6 +61,11 @@ class QueueReader {
     const Offset first = *window_.suspects().begin();
     return first >= prompt_start() || cache_.find(first) != nullptr;
   }
+
+  /// A link's copy does this only when a worker or an operator asks for its jobs.
+  void open_index();
+  /// It may change its schedule, so its state is the one that the index follows.
+  bool uses_index() const { return index_ != nullptr; }
 
   /// Call it before a worker or an operator changes a job. No link replaces the state afterwards.
   void take_over();
@@ -87,6 +94,7 @@ class QueueReader {
   const store::ReplicaSpec& spec_;
   const std::string name_;
   const Index id_;
+  std::shared_ptr<JobIndex> index_;
   DeliveryWindow window_;
   RecordCache cache_;
   DeadLetters dead_letters_;

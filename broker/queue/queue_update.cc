@@ -64,6 +64,7 @@ void write_schedule(store::FieldWriter& writer, const QueueUpdate& update) {
       .number<uint8_t>(head.is_ordered ? 1 : 0);
   writer.varint(head.ordered_from.value)
       .varint(head.max_unpacked_bytes)
+      .number<uint8_t>(head.has_lost_jobs ? 1 : 0)
       .varint(update.behind.size());
   for (const OffsetSet::Word& word : update.behind) writer.varint(word.number).number(word.bits);
 }
@@ -169,7 +170,8 @@ class UpdateReader {
             number(),
             byte(1) != 0,
             Offset{number()},
-            number(UINT32_MAX)};
+            number(UINT32_MAX),
+            byte(1) != 0};
   }
 
   QueueUpdate::Extension extension() {

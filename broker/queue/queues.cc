@@ -4,6 +4,7 @@
 
 #include "broker/catalog/backup_rows.h"
 #include "broker/common/counters.h"
+#include "broker/queue/job_indexes.h"
 #include "broker/queue/queue_fetches.h"
 #include "broker/queue/queue_offsets.h"
 
@@ -16,8 +17,8 @@ constexpr size_t kQueuePassesPerTurn = 2;
 
 class QueueService final : public Queues {
  public:
-  QueueService(const ShardContext& context, PartitionLog& log, JobPool* pool)
-      : context_{context, log, pool} {
+  QueueService(const ShardContext& context, PartitionLog& log, EntrySizes& sizes, JobPool* pool)
+      : context_{context, log, pool}, indexes_(context_, sizes) {
     context.replicas.trim_gate().set_queue_snapshot_writer([this](Replica& replica) {
       return partitions_.open(replica).queues->write_snapshot(replica);
     });
@@ -42,7 +43,8 @@ class QueueService final : public Queues {
     const auto load = context_.loads.extract(event.ticket);
     if (load.empty()) return;
     const auto led = partitions_.find(load.mapped());
-    if (led.queues && led.queues->log().on_read(*led.replica, event))
+    if ((led.queues && led.queues->log().on_read(*led.replica, event)) ||
+        indexes_.on_read(load.mapped(), event))
       context_.changed.insert(load.mapped());
   }
 
@@ -54,6 +56,7 @@ class QueueService final : public Queues {
       if (has_new_catalog || partition.next_deadline() <= context_.turn.now)
         context_.changed.insert(uid);
     }
+    indexes_.tick();
     offsets_.advance(true);
     if (context_.turn.now < next_metrics_) return;
     next_metrics_ = context_.turn.now.plus_ms(kQueueMetricsMs);
@@ -65,6 +68,7 @@ class QueueService final : public Queues {
 
   void on_event(const ReplicaEvent& event, const Replica* replica) override {
     if (event.kind == ReplicaEvent::Kind::kDurable) return;
+    if (replica && event.kind == ReplicaEvent::Kind::kCommitted) indexes_.on_commit(*replica);
     if (const auto led = partitions_.find(event.uid); led.queues) {
       if (event.kind == ReplicaEvent::Kind::kReadReady) led.queues->log().on_read_index(event.read);
       context_.changed.insert(event.uid);
@@ -86,9 +90,13 @@ class QueueService final : public Queues {
       const auto led = partitions_.find(uid);
       if (led.queues) led.queues->advance(*led.replica);
       fetches_.on_changed(uid);
-      if (led.queues == nullptr) continue;
-      led.queues->advance(*led.replica);  // reads ahead of what the requests have taken
-      led.queues->flush(*led.replica);
+      if (led.queues) {
+        led.queues->advance(*led.replica);  // reads ahead of what the requests have taken
+        led.queues->flush(*led.replica);
+      }
+      indexes_.advance(uid, [&](const std::string& queue) {
+        return led.queues ? led.queues->indexed_state(queue) : nullptr;
+      });
     }
     offsets_.advance(false);
     wake_starved();
@@ -150,6 +158,7 @@ class QueueService final : public Queues {
   }
 
   QueueContext context_;
+  JobIndexes indexes_;
   QueuePartitions partitions_{context_};
   QueueFetches fetches_{context_, partitions_};
   QueueOffsets offsets_{context_, partitions_};
@@ -162,8 +171,8 @@ class QueueService final : public Queues {
 }  // namespace
 
 std::unique_ptr<Queues> Queues::create(const ShardContext& context, PartitionLog& log,
-                                       JobPool* pool) {
-  return std::make_unique<QueueService>(context, log, pool);
+                                       EntrySizes& sizes, JobPool* pool) {
+  return std::make_unique<QueueService>(context, log, sizes, pool);
 }
 
 }  // namespace strandlog::broker

@@ -5,6 +5,7 @@
 
 #include "broker/common/fetch_scope.h"
 #include "broker/common/job_pool.h"
+#include "broker/log/entry_sizes.h"
 #include "broker/log/partition_log.h"
 #include "broker/view/service.h"
 #include "broker/view/shard_context.h"
@@ -16,7 +17,7 @@ class Queues : public Service {
  public:
   /// Without a `pool`, it decompresses on the event loop.
   static std::unique_ptr<Queues> create(const ShardContext& context, PartitionLog& log,
-                                        JobPool* pool);
+                                        EntrySizes& sizes, JobPool* pool);
 
   /// A waiting request ends without records once `may_take` is false.
   virtual void handle(const ReplyTo& to, wire::QueueFetchRequest request, uint32_t deadline_ms,

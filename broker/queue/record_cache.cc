@@ -10,6 +10,14 @@ constexpr size_t kMaxCachedBytes = 8u << 20;
 constexpr size_t kMaxCachedChunks = 64;
 constexpr int64_t kUnusedChunkMs = 5000, kUnusedChunkWhileShortMs = 200;
 constexpr int64_t kReadAgainMs = 100;
+constexpr size_t kDueReadsPerLane = 4;
+constexpr size_t kMaxDueBytes = 2u << 20;
+constexpr uint32_t kAwaitDueDownloadMs = 2000;
+
+bool has_available(const RecordChunk& chunk, const DeliveryWindow& window) {
+  const auto next = window.available().lower_bound(chunk.begin());
+  return next != window.available().end() && *next < chunk.end();
+}
 }  // namespace
 
 const RecordChunk* RecordCache::find(Offset offset) {
@@ -26,82 +34,106 @@ Offset RecordCache::next_after(Offset offset) const {
 
 void RecordCache::clear() {
   chunks_.clear();
-  fetch_.reset();
-  job_.reset();
+  read_.reset();
+  lanes_ = {};
   bytes_.set(0);
-  reads_.set(0);
 }
 
 void RecordCache::read(const Wanted& wanted, bool reads_committed) {
   constexpr uint32_t kReadWhileShortBytes = 16u << 10;
-  if (job_ || context_.turn.now < (wanted.is_remote ? read_remote_again_ : read_again_)) return;
+  if (read_ || context_.turn.now < (wanted.is_remote ? read_remote_again_ : read_again_)) return;
   if (context_.reads >= QueueContext::kMaxReads) {
     context_.starved.insert(spec_.uid);
     return;
   }
-  const bool is_short = context_.cached_bytes >= context_.config.max_fetch_bytes / 8;
+  const bool is_short = is_short_of_memory();
   if (is_short && !wanted.is_urgent) return;
-  if (is_short) clear();
+  while (is_short && !chunks_.empty()) evict(chunks_.begin());
   if (context_.cached_bytes >= context_.config.max_fetch_bytes / 4) return;
-  wire::FetchRequest request;
-  request.max_wait_ms = 0;
-  request.max_bytes = is_short ? kReadWhileShortBytes : wanted.bytes;
-  request.items.push_back({{spec_.topic, spec_.partition}, wanted.from, request.max_bytes});
-  request.reads_compacted = request.is_for_kafka = true;
-  request.reads_committed = reads_committed;
-  fetch_ = context_.call(spec_.uid, std::move(request));
-  job_ = std::make_shared<Job>();
-  job_->input = {spec_.group, spec_.topic_name, queue_, wanted.from};
-  job_->is_remote = wanted.is_remote;
-  job_->input.max_unpacked_bytes = context_.config.max_unpacked_bytes;
-  reads_.set(1);
+  const uint32_t bytes = is_short ? std::min(wanted.bytes, kReadWhileShortBytes) : wanted.bytes;
+  read_.emplace(context_, spec_, queue_,
+                RecordRead::Request{wanted.from, bytes, reads_committed, wanted.is_exact},
+                context_.reads);
+  is_read_remote_ = wanted.is_remote;
 }
 
-void RecordCache::decode(InternalClient::Response response) {
-  auto item = only_item<wire::FetchAnswer>(response);
-  if (item.error) {
-    if (item.error->code == Code::kLost) job_->chunk.emplace(job_->input.from, item.log_start);
-    job_->is_done = true;
-    return;
+// More would be evicted before the workers have taken its jobs.
+bool RecordCache::may_read_due(bool is_remote, const DeliveryWindow& window) const {
+  const size_t kind = is_remote ? 1 : 0;
+  const DueLane& lane = lanes_[kind];
+  if (lane.reads.size() >= kDueReadsPerLane || context_.turn.now < lane.read_again ||
+      context_.due_reads[kind] >= QueueContext::kMaxReads ||
+      context_.cached_bytes >= context_.config.max_fetch_bytes / 4)
+    return false;
+  size_t chunks = 0, bytes = 0;
+  for (const auto& [end, cached] : chunks_) {
+    if (!cached.is_for_due_jobs || !has_available(cached.chunk, window)) continue;
+    ++chunks;
+    bytes += cached.chunk.memory_bytes();
   }
-  job_->input.entries = std::move(response.records);
-  job_->input.aborted = std::move(item.aborted);
-  const auto work = [job = job_] {
-    job->chunk.emplace(job->input);
-    job->is_done = true;
-  };
-  if (context_.pool && job_->input.has_compressed_batch()) return context_.pool->submit(work);
-  work();
+  return is_short_of_memory() ? chunks + lane.reads.size() == 0
+                              : chunks < kMaxCachedChunks / 2 && bytes < kMaxDueBytes;
+}
+
+void RecordCache::read_due(const Wanted& wanted, Offset last, bool reads_committed) {
+  const size_t kind = wanted.is_remote ? 1 : 0;
+  lanes_[kind].reads.try_emplace(
+      {wanted.from, last}, context_, spec_, queue_,
+      RecordRead::Request{wanted.from, wanted.bytes, reads_committed, true, kAwaitDueDownloadMs},
+      context_.due_reads[kind]);
+}
+
+bool RecordCache::is_reading_due(Offset offset) const {
+  for (const DueLane& lane : lanes_) {
+    for (const auto& [jobs, read] : lane.reads) {
+      if (jobs.first <= offset && offset <= jobs.second) return true;
+    }
+  }
+  return false;
+}
+
+bool RecordCache::poll_due(DueLane& lane, const DeliveryWindow& window) {
+  bool has_finished = false;
+  for (auto next = lane.reads.begin(); next != lane.reads.end();) {
+    const auto at = next++;
+    if (!at->second.poll()) continue;
+    has_finished = true;
+    lane.failed.reset();
+    if (std::optional<RecordChunk> chunk = at->second.take()) {
+      insert(std::move(*chunk), true, window);
+    } else {
+      lane.failed = at->second.from();
+      lane.read_again = context_.turn.now.plus_ms(kReadAgainMs);
+    }
+    lane.reads.erase(at);
+  }
+  return has_finished;
 }
 
 bool RecordCache::poll(const DeliveryWindow& window) {
-  const bool is_short = context_.cached_bytes >= context_.config.max_fetch_bytes / 8;
   const Time unused =
-      context_.turn.now.plus_ms(is_short ? -kUnusedChunkWhileShortMs : -kUnusedChunkMs);
+      context_.turn.now.plus_ms(is_short_of_memory() ? -kUnusedChunkWhileShortMs : -kUnusedChunkMs);
   for (auto at = chunks_.begin(); at != chunks_.end();) {
-    const bool is_kept =
-        at->second.used >= unused && window.needs(at->second.chunk.begin(), at->first);
+    const Cached& cached = at->second;
+    const bool is_kept = cached.used >= unused &&
+                         (cached.is_for_due_jobs || window.needs(cached.chunk.begin(), at->first));
     at = is_kept ? std::next(at) : evict(at);
   }
-  if (fetch_ && *fetch_) decode(std::move(**std::exchange(fetch_, nullptr)));
-  if (!job_ || fetch_) return false;
-  if (!job_->is_done) {
-    context_.decoding.insert(spec_.uid);
-    return false;
-  }
-  reads_.set(0);
-  const std::shared_ptr<Job> job = std::exchange(job_, nullptr);
-  const bool has_read = job->chunk && job->chunk->begin() < job->chunk->end();
-  if (job->is_remote) awaits_archive_ = !has_read;
-  if (has_read) {
-    insert(std::move(*job->chunk), window);
+  bool has_finished = false;
+  for (DueLane& lane : lanes_) has_finished |= poll_due(lane, window);
+  if (!read_ || !read_->poll()) return has_finished;
+  std::optional<RecordChunk> chunk = read_->take();
+  read_.reset();
+  if (is_read_remote_) awaits_archive_ = !chunk;
+  if (chunk) {
+    insert(std::move(*chunk), false, window);
   } else {
-    (job->is_remote ? read_remote_again_ : read_again_) = context_.turn.now.plus_ms(kReadAgainMs);
+    (is_read_remote_ ? read_remote_again_ : read_again_) = context_.turn.now.plus_ms(kReadAgainMs);
   }
   return true;
 }
 
-void RecordCache::insert(RecordChunk chunk, const DeliveryWindow& window) {
+void RecordCache::insert(RecordChunk chunk, bool is_for_due_jobs, const DeliveryWindow& window) {
   const Offset end = chunk.end();
   // A new leader reads past an old loss again to find the parked jobs before it.
   if (chunk.has_loss() && (chunk.is_unreadable() || end > window.state().start())) {
@@ -117,15 +149,17 @@ void RecordCache::insert(RecordChunk chunk, const DeliveryWindow& window) {
     at = evict(at);
   // The first to go has nothing to deliver, and the latest records.
   const auto rank = [&](const Chunks::value_type& one) {
-    const auto next = window.available().lower_bound(one.second.chunk.begin());
-    const bool has_available = next != window.available().end() && *next < one.first;
-    return std::pair(!has_available && one.first <= window.cursor(), one.first);
+    const RecordChunk& cached = one.second.chunk;
+    return std::pair(!has_available(cached, window) &&
+                         !window.has_unread(cached.begin(), one.first) &&
+                         one.first <= window.cursor(),
+                     one.first);
   };
   while (chunks_.size() >= kMaxCachedChunks ||
          (chunks_.size() > 1 && bytes_.get() > kMaxCachedBytes))
     evict(std::ranges::max_element(chunks_, {}, rank));
   bytes_.set(bytes_.get() + chunk.memory_bytes());
-  chunks_.emplace(end, Cached{std::move(chunk), context_.turn.now});
+  chunks_.emplace(end, Cached{std::move(chunk), context_.turn.now, is_for_due_jobs});
 }
 
 RecordCache::Chunks::iterator RecordCache::evict(Chunks::iterator at) {

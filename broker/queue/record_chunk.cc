@@ -68,6 +68,9 @@ RecordChunk::RecordChunk(const Input& input) : begin_(input.from), end_(input.fr
       if (memory_bytes() >= kMaxChunkBytes) return false;
       const EntryHeader& header = entry.header;
       const EntryContent content = classify(header, entry.body);
+      if (input.keeps_first_batch && begin_ == end_ && content == EntryContent::kRecords &&
+          header.record_count < kMaxUndecodableRecords)
+        begin_ = end_ = std::min(begin_, header.base_offset);
       if (content == EntryContent::kRecords || content == EntryContent::kCompactedRecords) {
         add_batch(input, header, Bytes(piece.owner(), entry.body));
       } else if (content != EntryContent::kNothing) {

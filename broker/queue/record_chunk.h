@@ -21,6 +21,7 @@ class RecordChunk {
     std::vector<Bytes> entries = {};  ///< as a fetch returns them
     std::vector<wire::TransactionRange> aborted = {};
     size_t max_unpacked_bytes = 0;
+    bool keeps_first_batch = false;  ///< also its records before `from`
 
     bool has_compressed_batch() const;
   };

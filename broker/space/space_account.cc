@@ -61,7 +61,7 @@ void SpaceAccount::update() {
     used_ = 0;
     for (const auto& [uid, replica] : replicas_.all()) used_ += replica.stored->bytes;
   }
-  report.used = used_;
+  report.used = used_ + metrics_.counters[counter_name("queue_index_bytes")];
   // Quarantined stores are deleted when the disk fills (LostSpace).
   report.disk_room =
       store_.figures().room_bytes + metrics_.counters[counter_name("disk_reclaimable_bytes")];
@@ -78,7 +78,7 @@ void SpaceAccount::update() {
   for (const wire::SpaceClaim& claim : report.verdicts) {
     if (claim.is_granted) granted_.emplace(claim.replica, is_for_compaction(claim));
   }
-  metrics_.counters[counter_name("disk_logs_bytes")] = report.used;
+  metrics_.counters[counter_name("disk_logs_bytes")] = used_;
   metrics_.counters[counter_name("disk_capacity_bytes")] = capacity_of(report);
   metrics_.counters[counter_name("disk_reserved_bytes")] =
       report.for_copies + report.for_compaction;

@@ -88,6 +88,7 @@ strandlog_test(broker_test
     queue/not_before_test.cc
     queue/parking_test.cc
     queue/queue_members_test.cc
+    queue/schedule_test.cc
   DEPS strandlog_broker fake_disk)
 set_source_files_properties(state/state_kinds_test.cc PROPERTIES
   COMPILE_DEFINITIONS STRANDLOG_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

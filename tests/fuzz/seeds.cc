@@ -156,6 +156,11 @@ void add_log_states(std::vector<Seed>& seeds) {
   seeds.push_back({"queue_state", {1,  0, 0, 0, 113, 7, 2, 30, 2, 1, 1,  1, 1, 3, 9,  2, 1,
                                    40, 5, 6, 1, 6,   8, 1, 10, 4, 3, 50, 7, 1, 1, 20, 2, 2,
                                    65, 0, 0, 0, 0,   0, 0, 0,  1, 4, 2,  1, 1, 4, 90}});
+  broker::DeliveryState scheduled(Offset{90});
+  scheduled.is_extended = true;
+  scheduled.schedule = {{.id = 7, .begin = {3}, .end = {90}, .released = {1000, {2}}, .count = 2}};
+  scheduled.schedule.behind.insert({70});
+  seeds.push_back({"queue_state", broker::encode_queue_updates({scheduled.whole("q", {})})});
   for (const std::string_view time : {"2027-01-01T01:00:00.5+01:00", "1798761600000.25"})
     seeds.push_back({"queue_state", {time.begin(), time.end()}});
   store::ProducerTable table;

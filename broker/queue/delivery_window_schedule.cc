@@ -1,0 +1,271 @@
+// DeliveryWindow: parking jobs in the schedule, and releasing them when they are due.
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "broker/queue/delivery_window.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr size_t kJobsReleasedPerStep = 1000;
+constexpr size_t kPagesScannedPerStep = 64, kMaxListedPages = 256;
+constexpr int64_t kReorderBehindMs = 5000;
+constexpr uint64_t kJobsPerReorderMs = 10;
+
+}  // namespace
+
+void DeliveryWindow::use_index(JobIndex& index) {
+  if (std::exchange(index_, &index) == &index) return;
+  if (const auto& spans = state_.active_spans(); !spans.empty()) {
+    Schedule& schedule = edit_schedule();
+    schedule.begin = spans.begin()->first;
+    schedule.end = schedule.spans_end = schedule.ordered_from = cursor_;
+    for (const auto& [begin, span] : spans) schedule.count += span.count;
+    schedule.is_ordered = orders_schedule();
+    schedule.id = index.new_id();
+  }
+  index.step_down();
+  index.lead(state_.schedule);
+  has_stale_begin_ = true;
+  follow_order();
+}
+
+Schedule& DeliveryWindow::edit_schedule() {
+  has_new_counts_ = true;
+  state_.schedule.copy_of = 0;
+  return state_.schedule;
+}
+
+void DeliveryWindow::renew_schedule() {
+  edit_schedule().id = index_->new_id();
+  state_.schedule.has_lost_jobs = false;
+  reorder_behind_.reset();
+  index_->follow(state_.schedule);
+}
+
+void DeliveryWindow::follow_order() {
+  if (index_ == nullptr || state_.schedule.is_empty() ||
+      state_.schedule.is_ordered == orders_schedule())
+    return;
+  Schedule& schedule = edit_schedule();
+  schedule.is_ordered = orders_schedule();
+  schedule.ordered_from = schedule.end;
+  renew_schedule();
+}
+
+// An empty schedule keeps its ID if it can, so that short delays do not replace the index each
+// time.
+void DeliveryWindow::begin_schedule(Offset offset) {
+  Schedule& schedule = edit_schedule();
+  schedule.begin = schedule.end = offset;
+  if (schedule.id != 0 && schedule.is_ordered == orders_schedule() &&
+      schedule.released.ms <= due_until_ms())
+    return index_->follow(schedule);
+  schedule.is_ordered = orders_schedule();
+  schedule.ordered_from = offset;
+  schedule.released = {};
+  renew_schedule();
+}
+
+bool DeliveryWindow::may_read_past_schedule() const {
+  const Schedule& schedule = state_.schedule;
+  if (index_ == nullptr) return schedule.id == 0;
+  if (schedule.is_empty() || !schedule.is_ordered) return true;
+  return has_complete_index() && index_->unsaved_jobs() < limits_.unsaved_jobs &&
+         schedule.behind.word_count() < limits_.ranges / 2;
+}
+
+// The jobs of a key leave the schedule in their order, and none passes it while it has one of them.
+DeliveryWindow::Parking DeliveryWindow::park(const QueuedRecord& record) {
+  const Schedule& schedule = state_.schedule;
+  const bool is_future = record.not_before_ms > due_until_ms();
+  if (schedule.is_empty()) {
+    if (!is_future) return Parking::kPassed;
+    begin_schedule(record.offset);
+  } else if (!may_read_past_schedule()) {
+    return Parking::kUndecided;
+  }
+  ScheduledJob job{record.offset,
+                   record.not_before_ms,
+                   record.not_before_ms,
+                   schedule.is_ordered ? record.key : 0,
+                   record.bytes,
+                   false,
+                   true};
+  const bool asks = job.key != 0 && !schedule.is_empty();
+  const std::optional<ScheduledJob> last = asks ? index_->last_of(job.key, schedule) : std::nullopt;
+  if (asks && !has_complete_index()) return Parking::kUndecided;
+  if (last) {
+    // Another replica may know another due time of a job that is behind its key.
+    job.is_behind = last->is_behind || last->due_ms > job.due_ms;
+    job.due_ms = std::max(job.due_ms, last->due_ms);
+  } else if (job.due_ms <= 0 || job.position() <= schedule.released) {
+    return Parking::kPassed;
+  } else if (!is_future && has_complete_index() &&
+             index_->first_due().value_or(job.position()) >= job.position()) {
+    edit_schedule().released = job.position();
+    return Parking::kPassed;
+  }
+  if (is_mutant(Mutant::kQueueForgetsParkedJobs)) {
+    edit_schedule().released = job.position();
+    return Parking::kParked;
+  }
+  if (has_complete_index() && index_->unsaved_jobs() < limits_.unsaved_jobs) index_->add(job);
+  Schedule& edited = edit_schedule();
+  edited.end = record.offset.plus(1);
+  edited.max_unpacked_bytes = std::max(edited.max_unpacked_bytes, limits_.max_unpacked_bytes);
+  ++edited.count;
+  if (job.is_behind) edited.behind.insert(record.offset);
+  return Parking::kParked;
+}
+
+bool DeliveryWindow::may_have_due_jobs() const {
+  if (state_.schedule.is_empty()) return false;
+  if (!has_complete_index()) return true;
+  const std::optional<DuePosition> first = index_->first_due();
+  return first && first->ms <= due_until_ms();
+}
+
+// An unloaded job may be the earlier one of a due job's key.
+bool DeliveryWindow::may_release() const {
+  return (!rule_.orders_keys || unloaded_.all().empty()) && due_jobs_ < limits_.due_jobs &&
+         free_slots() > 0 && state_.range_count() < limits_.ranges;
+}
+
+void DeliveryWindow::release(const ScheduledJob& job) {
+  Schedule& schedule = edit_schedule();
+  schedule.released = std::max(schedule.released, job.position());
+  schedule.behind.erase(job.offset);
+  if (schedule.count > 1) --schedule.count;
+  has_stale_begin_ |= job.offset <= schedule.begin;
+  index_->update(job.offset, job.offset.plus(1), schedule, due_until_ms());
+  const ParkedKey* parked = state_.keys.find(job.key);
+  if (job.key != 0 && job.offset >= schedule.ordered_from &&
+      (parked || (rule_.orders_keys && !has_room_for_key(job.key))))
+    return put_key({job.key, parked ? parked->begin : job.offset, job.offset.plus(1),
+                    parked ? parked->count + 1 : 1});
+  unpark({job.offset, job.key, job.not_before_ms, job.is_behind ? time_.wall_ms : job.due_ms,
+          job.bytes},
+         true);
+}
+
+bool DeliveryWindow::release_due() {
+  const Schedule& schedule = state_.schedule;
+  if (index_ == nullptr || schedule.id == 0) return false;
+  follow_order();
+  // Building stops an ordered queue, so a size limit that keeps deleting must not repeat it at
+  // once.
+  if (schedule.has_lost_jobs && !reorder_behind_ && has_complete_index())
+    reorder_behind_ = time_.now.plus_ms(kReorderBehindMs +
+                                        static_cast<int64_t>(schedule.count / kJobsPerReorderMs));
+  if (reorder_behind_ && time_.now >= *reorder_behind_) renew_schedule();
+  index_->follow(schedule);
+  if (schedule.is_empty() || !has_complete_index()) return false;
+  for (size_t jobs = 0; jobs < kJobsReleasedPerStep && may_release(); ++jobs) {
+    const std::optional<ScheduledJob> job = index_->next_due(schedule, due_until_ms());
+    if (!job) break;
+    release(*job);
+  }
+  index_->count_due(schedule, due_until_ms());
+  if (has_stale_begin_ && has_complete_index()) {
+    const Offset begin =
+        index_->scan(schedule.begin, kPagesScannedPerStep, schedule,
+                     [this](const ScheduledJob&) { return has_stale_begin_ = false; });
+    set_schedule_begin(begin);
+  }
+  if (schedule.is_empty() || !has_complete_index()) return false;
+  if (schedule.count > index_->jobs()) edit_schedule().count = index_->jobs();
+  return has_stale_begin_ || (may_release() && may_have_due_jobs()) ||
+         index_->next_count_ms().value_or(INT64_MAX) <= due_until_ms();
+}
+
+void DeliveryWindow::set_schedule_begin(Offset begin) {
+  if (std::min(begin, state_.schedule.end) <= state_.schedule.begin) return;
+  Schedule& schedule = edit_schedule();
+  schedule.begin = std::min(begin, schedule.end);
+  schedule.behind.erase_below(schedule.begin);
+  state_.spans.drop_below(schedule.begin);
+  if (schedule.is_empty()) schedule.count = 0;
+}
+
+uint64_t DeliveryWindow::drop_parked_below(Offset start) {
+  const Schedule& schedule = state_.schedule;
+  if (schedule.is_empty() || schedule.begin >= start) return 0;
+  const Offset begin = schedule.begin;
+  const uint64_t count = schedule.count;
+  uint64_t dropped = 0;
+  if (has_complete_index()) {
+    start = std::min(
+        start, index_->scan(begin, kPagesScannedPerStep, schedule, [&](const ScheduledJob& job) {
+          dropped += job.offset < start ? 1 : 0;
+          return job.offset < start;
+        }));
+  } else {
+    dropped = 1;  // at least
+  }
+  edit_schedule().count = std::max(count, dropped + 1) - dropped;
+  set_schedule_begin(start);
+  if (has_complete_index()) index_->update(begin, start, schedule, due_until_ms());
+  has_stale_begin_ = true;
+  edit_schedule().has_lost_jobs |= dropped > 0 && schedule.behind.count() > 0;
+  return schedule.is_empty() && !has_complete_index() ? count : dropped;
+}
+
+void DeliveryWindow::purge_schedule() {
+  if (state_.schedule.is_empty()) return;
+  set_schedule_begin(state_.schedule.end);
+  if (index_ != nullptr) renew_schedule();
+}
+
+void DeliveryWindow::list_schedule(Offset from, std::optional<wire::ListedJobs::State> state,
+                                   size_t limit, std::vector<wire::ListedJobs>& all) const {
+  using enum wire::ListedJobs::State;
+  const Schedule& schedule = state_.schedule;
+  if (state && state != kWaiting && state != kDelayed) return;
+  Offset rest = std::max(from, schedule.begin);
+  size_t rows = 0;
+  uint64_t seen = 0;
+  const auto add = [&](const ScheduledJob& job) {
+    const bool is_delayed = !job.is_behind && job.due_ms > time_.wall_ms;
+    const wire::ListedJobs row{
+        {job.offset, job.offset.plus(1)}, 1, is_delayed ? kDelayed : kWaiting, 0, 0,
+        is_delayed ? job.due_ms : 0};
+    ++seen;
+    if (row.state != state.value_or(row.state)) return true;
+    if (rows > 0 && all.back().offsets.end == job.offset && all.back().due_ms == row.due_ms) {
+      all.back().offsets.end = row.offsets.end;
+      ++all.back().count;
+      return true;
+    }
+    all.push_back(row);
+    return ++rows <= limit;
+  };
+  if (rest < schedule.end && has_complete_index())
+    rest = index_->scan(rest, kMaxListedPages, schedule, add);
+  if (rest < schedule.end && rows <= limit && state.value_or(kDelayed) == kDelayed)
+    all.push_back({{rest, schedule.end},
+                   std::clamp<uint64_t>(schedule.count - std::min(schedule.count, seen), 1,
+                                        schedule.end.value - rest.value),
+                   kDelayed});
+}
+
+bool DeliveryWindow::has_unread(Offset begin, Offset end) const {
+  const auto next = unread_.lower_bound(begin);
+  return next != unread_.end() && *next < end;
+}
+
+void DeliveryWindow::mark_read(Offset begin, Offset end) {
+  for (auto next = unread_.lower_bound(begin); next != unread_.end() && *next < end;) {
+    Slot& slot = slots_.at(*next++);
+    slot.is_unread = false;
+    enqueue(slot);
+  }
+}
+
+void DeliveryWindow::mark_unread(Offset offset) {
+  Slot& slot = slots_.at(offset);
+  slot.is_unread = true;
+  enqueue(slot);
+}
+
+}  // namespace strandlog::broker

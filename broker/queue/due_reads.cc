@@ -1,0 +1,94 @@
+#include "broker/queue/due_reads.h"
+
+#include <algorithm>
+
+#include "base/record_batch.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr uint64_t kNearJobOffsets = 4;
+constexpr uint32_t kMaxDueReadBytes = 512u << 10;
+constexpr size_t kDueJobsVisited = 64;
+
+/// Jobs that were scheduled with one delay come due in the order of their offsets, and share a
+/// read.
+std::set<Offset>::const_iterator read_near_jobs(const DeliveryWindow& window, RecordCache& cache,
+                                                std::set<Offset>::const_iterator next, Offset end,
+                                                bool is_remote) {
+  const Offset first = *next;
+  Offset last = first;
+  uint64_t bytes = 0;
+  for (; next != window.unread().end() && *next < std::min(end, last.plus(kNearJobOffsets)) &&
+         bytes < kMaxDueReadBytes && !cache.is_reading_due(*next);
+       ++next) {
+    last = *next;
+    bytes += kEntryHeaderBytes + kBatchHeaderBytes + window.bytes_of(last);
+  }
+  const auto wanted =
+      static_cast<uint32_t>(last == first ? 1 : std::min<uint64_t>(bytes, kMaxDueReadBytes));
+  cache.read_due({first, wanted, true, is_remote}, last, window.rule().reads_committed);
+  return next;
+}
+
+void read_unread_jobs(const DeliveryWindow& window, RecordCache& cache, Offset begin, Offset end,
+                      bool is_remote) {
+  auto next = window.unread().lower_bound(begin);
+  for (size_t visited = 0; next != window.unread().end() && *next < end &&
+                           cache.may_read_due(is_remote, window) && visited < kDueJobsVisited;
+       ++visited)
+    next = cache.is_reading_due(*next) ? std::next(next)
+                                       : read_near_jobs(window, cache, next, end, is_remote);
+}
+
+/// The window loads them one after another, which would take a download each.
+void prefetch_unloaded_jobs(const DeliveryWindow& window, RecordCache& cache, Offset local_start) {
+  constexpr size_t kPrefetchedJobs = 8;
+  const auto first = window.next_read({}, {});
+  if (!first || first->purpose != DeliveryWindow::Read::For::kUnloaded) return;
+  const std::set<Offset>& due = window.unloaded().due();
+  auto next = due.upper_bound(first->from);
+  for (size_t left = kPrefetchedJobs; left > 0 && next != due.end() && *next < local_start;
+       --left, ++next) {
+    if (is_lone_unloaded(window, *next) && cache.find(*next) == nullptr &&
+        !cache.is_reading_due(*next) && cache.may_read_due(true, window))
+      cache.read_due({*next, 1, true, true}, *next, window.rule().reads_committed);
+  }
+}
+
+}  // namespace
+
+bool mark_cached_jobs(DeliveryWindow& window, RecordCache& cache) {
+  const size_t before = window.unread().size();
+  for (auto next = window.unread().begin(); next != window.unread().end();) {
+    const RecordChunk* chunk = cache.find(*next);
+    const Offset after = chunk ? chunk->end() : cache.next_after(*next);
+    if (chunk != nullptr) window.mark_read(chunk->begin(), after);
+    next = window.unread().lower_bound(after);
+  }
+  return window.unread().size() < before;
+}
+
+void read_due_jobs(const DeliveryWindow& window, RecordCache& cache, Offset local_start) {
+  for (const bool is_remote : {false, true}) {
+    const Offset begin = is_remote ? Offset{} : local_start;
+    const Offset end = is_remote ? local_start : Offset{UINT64_MAX};
+    // A batch that cannot be read must not keep the later ones waiting.
+    if (const auto failed = cache.failed_due_read(is_remote))
+      read_unread_jobs(window, cache, std::max(begin, failed->plus(1)), end, is_remote);
+    read_unread_jobs(window, cache, begin, end, is_remote);
+  }
+  if (local_start > Offset{}) prefetch_unloaded_jobs(window, cache, local_start);
+}
+
+bool is_lone_unloaded(const DeliveryWindow& window, Offset offset) {
+  const UnloadedJobs& unloaded = window.unloaded();
+  if (unloaded.all().at(offset).end > offset.plus(1)) return false;
+  const auto is_near = [offset](const std::set<Offset>& ranges) {
+    const auto next = ranges.upper_bound(offset);
+    return next != ranges.end() && *next < offset.plus(kNearJobOffsets);
+  };
+  return !is_near(unloaded.due()) && !is_near(unloaded.urgent());
+}
+
+}  // namespace strandlog::broker
