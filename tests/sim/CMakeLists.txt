@@ -41,6 +41,7 @@ add_library(sim STATIC
   plan.cc
   program.cc
   job_workload.cc
+  reminder_workload.cc
   queue_workload.cc
   backup_checker.cc
   tier_workload.cc
@@ -117,6 +118,7 @@ strandlog_test(sim_test
     voters_test.cc
     watch_test.cc
     queue_test.cc
+    reminders_test.cc
     backup_test.cc
     tiering_test.cc
     archive_test.cc

@@ -10,6 +10,7 @@
 #include "tests/sim/kafka_workload.h"
 #include "tests/sim/location_faults.h"
 #include "tests/sim/queue_workload.h"
+#include "tests/sim/reminder_workload.h"
 #include "tests/sim/tier_workload.h"
 #include "tests/sim/workload.h"
 
@@ -69,6 +70,7 @@ class Life {
     if (is_well() && bank_) bank_->finish();
     if (is_well() && queue_) queue_->finish();
     if (is_well() && jobs_) finish_jobs();
+    if (is_well() && reminders_) reminders_->finish();
     if (is_well()) cluster_.expect_clients_go_on(Workload::kTopic);
     if (is_well()) cluster_.expect_group_goes_on(Workload::kTopic);
     if (is_well() && plan_.drawn.empty() && !plan_.small_broker) {
@@ -129,6 +131,8 @@ class Life {
       queue_.emplace(cluster_, plan_.seed + 6, plan_.replication, 1000);
     if (is_well() && plan_.has_queue)
       jobs_.emplace(cluster_, plan_.seed + 10, plan_.replication, 1500);
+    if (is_well() && plan_.has_queue)
+      reminders_.emplace(cluster_, plan_.seed + 12, plan_.replication, 1500);
     if (is_well() && plan_.is_tiered) tiers_.emplace(cluster_, *bucket_, plan_.seed + 8);
     cluster_.note(knobs_of(plan_.config));
     if (const auto& small = plan_.small_broker) {
@@ -266,6 +270,7 @@ class Life {
   std::optional<BankWorkload> bank_;
   std::optional<QueueWorkload> queue_;
   std::optional<JobWorkload> jobs_;
+  std::optional<ReminderWorkload> reminders_;
   std::optional<TierWorkload> tiers_;
   std::shared_ptr<bool> looking_ = std::make_shared<bool>(true);
   bool is_promise_due_ = false;  ///< the next one is looked at
