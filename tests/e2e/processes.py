@@ -19,6 +19,12 @@ def bytes_written(pid):
         return next(int(line.split()[1]) for line in file if line.startswith("write_bytes"))
 
 
+def bytes_read(pid):
+    """Bytes that it has read from files, also from the page cache."""
+    with open(f"/proc/{pid}/io") as file:
+        return next(int(line.split()[1]) for line in file if line.startswith("rchar"))
+
+
 def resident_bytes(pid):
     with open(f"/proc/{pid}/status") as file:
         return next(int(line.split()[1]) * 1024 for line in file if line.startswith("VmRSS"))
