@@ -192,18 +192,26 @@ DeliveryWindow::Locks::iterator DeliveryWindow::accept_run(Locks::iterator held,
   return held;
 }
 
-// The turn goes to the key's oldest slot. That may be a revived job, which had to wait for this
-// one.
 void DeliveryWindow::remove(Slots::iterator slot) {
   const QueuedRecord record = slot->second.record;
   const bool had_turn = slot->second.has_turn;
   slots_.erase(slot);
-  if (record.key == 0) return;
-  by_key_.erase({record.key, record.offset});
-  const auto next = by_key_.lower_bound({record.key, {}});
-  if (next == by_key_.end() || next->first != record.key) {
-    if (const ParkedKey* parked = state_.keys.find(record.key))
-      idle_keys_.emplace(parked->begin, record.key);
+  if (record.key != 0) leave_key(record.key, record.offset, had_turn);
+}
+
+void DeliveryWindow::end_unloaded_turns(Offset begin, Offset end) {
+  for (auto at = unloaded_turns_.lower_bound(begin); at != unloaded_turns_.end() && at->first < end;
+       at = unloaded_turns_.erase(at))
+    leave_key(at->second, at->first, true);
+}
+
+// The turn goes to the key's oldest slot. That may be a revived job, which had to wait for this
+// one.
+void DeliveryWindow::leave_key(uint64_t key, Offset offset, bool had_turn) {
+  by_key_.erase({key, offset});
+  const auto next = by_key_.lower_bound({key, {}});
+  if (next == by_key_.end() || next->first != key) {
+    if (const ParkedKey* parked = state_.keys.find(key)) idle_keys_.emplace(parked->begin, key);
   } else if (had_turn) {
     Slot& successor = slots_.at(next->second);
     successor.has_turn = true;

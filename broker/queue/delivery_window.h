@@ -240,6 +240,9 @@ class DeliveryWindow {
   Locks::iterator accept_run(Locks::iterator held, Offset end);
   /// Requires that it has left its place.
   void remove(Slots::iterator slot);
+  void leave_key(uint64_t key, Offset offset, bool had_turn);
+  /// For unloaded retries in this range that have ended.
+  void end_unloaded_turns(Offset begin, Offset end);
   void retry(Slots::iterator slot, int64_t max_delay_ms, std::optional<uint64_t> own_delay_ms = {});
   void abandon(Slots::iterator slot, Lock held, bool has_expired);
   void give_up(Slots::iterator slot, DeliveryRange::Status why);
@@ -302,7 +305,9 @@ class DeliveryWindow {
   Offset log_start_;
   Slots slots_;
   UnloadedJobs unloaded_;
-  std::set<std::pair<uint64_t, Offset>> by_key_;     ///< all slots with a key, if keys are ordered
+  std::set<std::pair<uint64_t, Offset>> by_key_;  ///< if keys are ordered: their slots and turns
+  std::map<Offset, uint64_t>
+      unloaded_turns_;  ///< the keys of retries that have given up their slots
   std::set<std::pair<Offset, uint64_t>> idle_keys_;  ///< parked, and without a slot
   std::set<std::pair<int64_t, Offset>> scheduled_;
   std::set<std::pair<Time, Offset>> retrying_;

@@ -129,6 +129,7 @@ uint64_t DeliveryWindow::forget_dead(const std::vector<wire::JobRange>& ranges) 
 void DeliveryWindow::purge(Offset end) {
   state_.spans.drop_below(cursor_);
   purge_schedule();
+  end_unloaded_turns({}, cursor_);
   while (!state_.keys.all().empty()) put_key({state_.keys.all().begin()->first});
   for (auto next = unloaded_.all().begin(); next != unloaded_.all().end();) {
     const UnloadedJobs::Range range = next++->second;

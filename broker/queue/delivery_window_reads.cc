@@ -28,6 +28,7 @@ void DeliveryWindow::rewind() {
   for (auto& [offset, slot] : slots_) leave_place(slot);
   slots_.clear();
   by_key_.clear();
+  unloaded_turns_.clear();
   idle_keys_ = state_.keys.by_begin();
   unloaded_ = {};
   unloaded_.set_time(time_.now);
@@ -53,9 +54,11 @@ void DeliveryWindow::set_limits(const Limits& limits) {
   unload_retries();
 }
 
-// An ordered queue must know the key of every unfinished job, so its retries keep their slots.
+// An ordered queue must know the key of every unfinished job, so its retries keep their turns.
 void DeliveryWindow::unload_retries() {
-  while (!rule_.orders_keys && retrying_.size() > limits_.slots / 4) {
+  while (retrying_.size() > limits_.slots / 4) {
+    if (rule_.orders_keys && (index_ == nullptr || unloaded_turns_.size() >= limits_.ranges / 2))
+      return;
     const auto at = slots_.find(retrying_.rbegin()->second);
     Slot& slot = at->second;
     const int64_t stored_ms = state_.find(at->first)->retry_at_ms;
@@ -64,9 +67,10 @@ void DeliveryWindow::unload_retries() {
                                                          : rule_.retry_delay_ms(slot.failures()));
     if (retry_at_ms != stored_ms) store(slot, DeliveryRange::Status::kRetry, retry_at_ms);
     unloaded_.add({at->first, at->first.plus(1), slot.retry_at.plus_ms(retry_at_ms - stored_ms),
-                   retry_at_ms});
+                   retry_at_ms, false, rule_.orders_keys});
     leave_place(slot);
-    remove(at);
+    if (slot.record.key != 0) unloaded_turns_.emplace(at->first, slot.record.key);
+    slots_.erase(at);
   }
 }
 
@@ -90,8 +94,13 @@ std::optional<DeliveryWindow::Read> DeliveryWindow::next_read(Offset begin, Offs
   using enum Read::For;
   if (const auto at = unloaded_.urgent().lower_bound(begin); at != unloaded_.urgent().end())
     return Read{kUnloaded, *at};
-  if (rule_.orders_keys && !unloaded_.all().empty()) {
-    const Offset first = unloaded_.all().begin()->first;
+  // The jobs behind a retry may have taken all slots.
+  if (const auto at = unloaded_.due_with_turns().lower_bound(begin);
+      at != unloaded_.due_with_turns().end() && available_.empty() &&
+      slots_.size() / 2 < limits_.slots)
+    return Read{kUnloaded, *at};
+  if (rule_.orders_keys && !unloaded_.without_turns().empty()) {
+    const Offset first = *unloaded_.without_turns().begin();
     const bool can_read = free_slots() > 0 && first >= begin;
     return can_read ? std::optional(Read{kUnloaded, first}) : std::nullopt;
   }
@@ -229,7 +238,10 @@ void DeliveryWindow::load(const QueuedRecord& record, Time retry_at, bool is_unr
   slot.was_parked = slot.is_unread = is_unread;
   if (!rule_.orders_keys || is_mutant(Mutant::kQueueIgnoresKeys)) slot.record.key = 0;
   if (const uint64_t key = slot.record.key; key != 0) {
-    slot.has_turn = slots_of_key(key, 1) == 0;
+    const auto turn = unloaded_turns_.find(record.offset);
+    const bool had_turn = turn != unloaded_turns_.end() && turn->second == key;
+    if (had_turn) unloaded_turns_.erase(turn);
+    slot.has_turn = had_turn || slots_of_key(key, 1) == 0;
     by_key_.emplace(key, record.offset);
     if (const ParkedKey* parked = state_.keys.find(key)) idle_keys_.erase({parked->begin, key});
   }
@@ -255,9 +267,10 @@ size_t DeliveryWindow::feed_unloaded(const RecordRun& run) {
   Offset end = std::min(range.end, run.end);
   std::span records(run.records.begin(),
                     std::ranges::lower_bound(run.records, end, {}, &QueuedRecord::offset));
-  if (!range.is_urgent && records.size() > free_slots()) {
-    end = records[free_slots()].offset;
-    records = records.first(free_slots());
+  const size_t room = std::max<size_t>(free_slots(), range.has_turns ? 1 : 0);
+  if (!range.is_urgent && records.size() > room) {
+    end = records[room].offset;
+    records = records.first(room);
   }
   const bool parks = state_.is_extended && index_ == nullptr && state_.schedule.id == 0 &&
                      !rule_.orders_keys && !range.is_urgent && state_.keys.all().empty() &&
@@ -269,6 +282,7 @@ size_t DeliveryWindow::feed_unloaded(const RecordRun& run) {
     range.begin = record.offset.plus(1);
   }
   change({range.begin, end});
+  end_unloaded_turns(run.begin, end);
   range.begin = end;
   unloaded_.add(range);
   return records.size();
@@ -311,6 +325,7 @@ uint64_t DeliveryWindow::drop_below(Offset start) {
   }
   if (state_.first_unfinished() >= start) return 0;
   const uint64_t done = state_.done_count();
+  end_unloaded_turns({}, start);
   while (!slots_.empty() && slots_.begin()->first < start) finish(slots_.begin());
   while (!unloaded_.all().empty() && unloaded_.all().begin()->first < start) {
     UnloadedJobs::Range range = unloaded_.take(unloaded_.all().begin()->first);

@@ -128,8 +128,8 @@ bool DeliveryWindow::may_have_due_jobs() const {
 
 // An unloaded job may be the earlier one of a due job's key.
 bool DeliveryWindow::may_release() const {
-  return (!rule_.orders_keys || unloaded_.all().empty()) && due_jobs_ < limits_.due_jobs &&
-         free_slots() > 0 && state_.range_count() < limits_.ranges;
+  return (!rule_.orders_keys || unloaded_.without_turns().empty()) &&
+         due_jobs_ < limits_.due_jobs && free_slots() > 0 && state_.range_count() < limits_.ranges;
 }
 
 void DeliveryWindow::release(const ScheduledJob& job) {

@@ -8,6 +8,7 @@ void UnloadedJobs::add(Range range) {
   if (range.begin >= range.end) return;
   const auto join = [&](const Range& other) {
     if (other.retry_at_ms != range.retry_at_ms || other.is_urgent != range.is_urgent ||
+        other.has_turns != range.has_turns ||
         (other.end != range.begin && other.begin != range.end))
       return;
     range.due = std::max(range.due, other.due);
@@ -18,20 +19,28 @@ void UnloadedJobs::add(Range range) {
   if (const auto next = ranges_.lower_bound(range.begin); next != ranges_.begin())
     join(std::prev(next)->second);
   ranges_.emplace(range.begin, range);
+  if (!range.has_turns) without_turns_.insert(range.begin);
   if (range.is_urgent) {
     urgent_.insert(range.begin);
   } else if (range.due <= now_) {
-    due_.insert(range.begin);
+    make_due(range);
   } else {
     waiting_.emplace(range.due, range.begin);
     delayed_ += range.end.value - range.begin.value;
   }
 }
 
+void UnloadedJobs::make_due(const Range& range) {
+  due_.insert(range.begin);
+  if (range.has_turns) due_with_turns_.insert(range.begin);
+}
+
 UnloadedJobs::Range UnloadedJobs::take(Offset begin) {
   const Range range = ranges_.extract(begin).mapped();
   urgent_.erase(begin);
   due_.erase(begin);
+  without_turns_.erase(begin);
+  due_with_turns_.erase(begin);
   if (waiting_.erase({range.due, begin}) > 0) delayed_ -= range.end.value - begin.value;
   return range;
 }
@@ -41,7 +50,7 @@ void UnloadedJobs::set_time(Time now) {
   while (next_deadline() <= now) {
     const Offset begin = waiting_.extract(waiting_.begin()).value().second;
     delayed_ -= ranges_.at(begin).end.value - begin.value;
-    due_.insert(begin);
+    make_due(ranges_.at(begin));
   }
 }
 

@@ -18,6 +18,7 @@ class UnloadedJobs {
     Time due = {};
     int64_t retry_at_ms = 0;  ///< as stored. Neighbors with the same are joined
     bool is_urgent = false;   ///< locked or dying, so it is read even if no worker asks
+    bool has_turns = false;   ///< an ordered queue knows their keys, whose other jobs wait
   };
 
   /// Requires that no other range overlaps it.
@@ -32,16 +33,20 @@ class UnloadedJobs {
   /// The beginnings of the ranges of each kind.
   const std::set<Offset>& urgent() const { return urgent_; }
   const std::set<Offset>& due() const { return due_; }
+  const std::set<Offset>& without_turns() const { return without_turns_; }
+  const std::set<Offset>& due_with_turns() const { return due_with_turns_; }
   const std::map<Offset, Range>& all() const { return ranges_; }
   bool overlaps(Offset begin, Offset end) const;
   /// The offsets that are not due.
   uint64_t delayed() const { return delayed_; }
 
  private:
+  void make_due(const Range& range);
+
   Time now_;
   std::map<Offset, Range> ranges_;  ///< by their beginnings
   std::set<std::pair<Time, Offset>> waiting_;
-  std::set<Offset> due_, urgent_;
+  std::set<Offset> due_, urgent_, without_turns_, due_with_turns_;
   uint64_t delayed_ = 0;
 };
 

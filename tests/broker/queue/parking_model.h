@@ -77,12 +77,13 @@ class ParkingModel {
   }
   /// The leader reads and releases, and commits nothing.
   void fill() {
-    window_.set_limits({.slots = slots_, .demand = 1, .due_jobs = 8, .unsaved_jobs = 600});
     for (bool has_more = true; has_more;) {
+      window_.set_limits({.slots = slots_, .demand = 1, .due_jobs = 8, .unsaved_jobs = 600});
       if (uses_indexes_) build(leader(), window_.state());
-      const Offset cursor = window_.cursor();
+      const bool is_fed =
+          window_.next_read({}, log_.empty() ? Offset{} : log_.back().offset.plus(1)).has_value();
       fill_window(window_, log_, 1 + dice_.below(40));
-      has_more = window_.release_due() || (uses_indexes_ && cursor < window_.cursor());
+      has_more = window_.release_due() || (uses_indexes_ && is_fed);
       has_more |= uses_indexes_ && !leader().is_complete(window_.state().schedule);
       window_.mark_read({}, {UINT64_MAX});
       if (uses_indexes_ && leader().unsaved_jobs() >= 600) store();

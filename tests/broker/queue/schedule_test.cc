@@ -102,6 +102,23 @@ TEST(Schedule, WaitingKeysTakeNoSlotsAndAnElectionReadsNoneOfThem) {
   EXPECT_EQ(model.window().counts({}).waiting, 5000U);
 }
 
+TEST(Schedule, KeysThatWaitForARetryTakeNoSlots) {
+  ParkingModel model(1, true, 64);
+  model.use_indexes();
+  for (uint64_t key = 1; key <= 1000; ++key) model.append(0, key, 0);
+  int released = 0;
+  while (model.work(kRelease)) ++released;
+  for (uint64_t key = 1; key <= 1000; ++key) model.append(0, key, 0);
+  model.change_leader();
+  model.append(0, 1001, 0);
+
+  EXPECT_EQ(released, 1000);
+  EXPECT_TRUE(model.work(kAccept));
+  EXPECT_FALSE(model.work(kAccept));
+  finish_schedule(model, 1000);
+  EXPECT_EQ(model.left(), 0U);
+}
+
 TEST(Schedule, AJobRunsWhenTheRecordThatItWaitedForIsDeleted) {
   for (const bool loses_indexes : {false, true}) {
     ParkingModel model(1, true, 64);
