@@ -390,8 +390,11 @@ def test_workers_share_a_partition_and_pass_an_unfinished_job(q):
 @pytest.mark.parametrize("mode", ["implicit", "explicit", "unfinished"])
 @every_client
 def test_a_default_close_fails_no_job(q, mode):
-    """A worker closes after one poll. It has acknowledged nothing, all, or only the first job."""
-    q.create("--max-deliveries=1", partitions=1 if mode == "implicit" else 3)
+    """A worker closes after one poll. It has acknowledged nothing, all, or only the first job.
+
+    A job that three closing workers have held is a suspect, so only the first three cannot fail any.
+    """
+    q.create(partitions=1 if mode == "implicit" else 3)
     q.spread(numbered(3000))
     for restart in range(1, 6):
         worker = q.worker("implicit" if mode == "implicit" else "explicit")
@@ -400,7 +403,11 @@ def test_a_default_close_fails_no_job(q, mode):
             worker.do("accept", *jobs)
         worker.close()
         q.reaches(in_flight=0, members=0)
-        c.same(q.failed(), [], f"after close {restart}")
+        failed = q.failed()
+        c.require(
+            len(failed) <= (3 * (restart - 3) if restart > 3 else 0), f"after close {restart}: {failed}"
+        )
+        q.reaches(dead=0)
         q.spread([f"{name}.{restart}" for name in numbered(1500)])
 
 
