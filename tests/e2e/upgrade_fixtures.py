@@ -285,6 +285,25 @@ def check_ordered_queue(k):
     )
 
 
+def add_chosen_delay(k):
+    """Feature level 22: a retry at a time that its worker has chosen. The queues above have schedules."""
+    k.on_cluster("topic", "create", "retries")
+    k.on_cluster("queue", "create", "chosen", "--topic=retries", "--retry-delays=0")
+    k.produce("retries", b"365d")
+    words = ("queue", "work", "chosen", "--delay-from-fd3", "--", "sh", "-c", "cat >&3; exit 1")
+    with subprocess.Popen([k.tool, "-s", k.servers, *words]) as worker:
+        c.wait_for("the job is delayed", lambda: k.json("queue", "describe", "chosen")["delayed"] == 1)
+        worker.terminate()
+
+
+def check_chosen_delay(k):
+    """Its time passes a year after the fixture was made."""
+    c.wait_for(
+        "the job has failed once",
+        lambda: [one["failures"] for one in k.json("queue", "jobs", "chosen")] == [1],
+    )
+
+
 def add_backup(k, programs):
     """Feature level 12: a restored topic, and an archive that the fixture keeps in the data directory."""
     k.stop()
@@ -456,6 +475,7 @@ def make(programs, name):
         add_kafka_state(k)
         add_queue(k)
         add_ordered_queue(k)
+        add_chosen_delay(k)
         k.on_cluster("topic", "create", "large")
         for value in LARGE:  # feature level 4: the journal only refers to them
             k.produce("large", value + b"\n", "-z", "none")
@@ -502,12 +522,15 @@ def check_contents(k, appended, level):
         "long": 1,
         "ordered": 15,
         "restored": 12,
+        "retries": 22,
         "steps": 8,
         "table": 7,
         "tasks": 21,
         "tiered": 13,
     }
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 22:
+        check_chosen_delay(k)
     if level >= 21:
         check_link_owners(k, appended)
     if level >= 20:

@@ -6,6 +6,7 @@ STRANDLOG_OLD_BIN names the programs of the old version. Its command is the clie
 import hashlib
 import json
 import os
+import random
 import subprocess
 import threading
 import time
@@ -24,6 +25,7 @@ OLD = os.environ["STRANDLOG_OLD_BIN"]
 BROKERS = (1, 2, 3)
 KEYS = 30
 COMPACTION_LEVEL = 7
+PARKING_LEVEL = 15
 
 
 class OldClient(Daemons):
@@ -213,6 +215,45 @@ def test_a_link_of_the_old_release_continues(first):
         standby.produce("t", b"new")
         assert work_until(standby, "q", b"new") == [b"open", b"new"]
         assert counts(standby)["delayed"] == 1
+
+
+@pytest.mark.parametrize("flags", [(), ("--ordered",)], ids=["unordered", "ordered"])
+def test_scheduled_jobs_of_the_old_release_run_once(flags):
+    with OldClient(3) as k:
+        for broker in BROKERS:
+            k.start(broker, programs=OLD)
+        k.initialize()
+        old = k.levels()[0][0]
+        if old < PARKING_LEVEL:
+            pytest.skip("this release parks no jobs")
+        c.wait_for("the old level is in force", lambda: k.levels() == ([old] * 3, old))
+        k.on_cluster("topic", "create", "q", "-r", "3")
+        k.on_cluster("queue", "create", "q", "--topic=q", *flags)
+        chance, due = random.Random(1), []
+        for batch in range(60):
+            delay = chance.choice(["0s", "2s", "4s", "20s", "25s", "30s", "30d"])
+            jobs = [b"%d" % job for job in range(50 * batch, 50 * batch + 50)]
+            keys = b"\n".join(b"%s:%s" % (job, job) for job in jobs)
+            lines, keyed = (keys, ("-K", ":")) if batch % 2 else (b"\n".join(jobs), ())
+            k.produce("q", lines, f"--delay={delay}", *keyed)
+            due += jobs if delay != "30d" else []
+        k.produce("q", b"before", "--delay=4s")
+        ran = work_until(k, "q", b"before")
+        for broker in BROKERS:
+            k.stop(broker)
+            k.start(broker, programs=c.BIN)
+            k.wait_healthy()
+        c.wait_for("the level rises", lambda: k.levels()[1] > old)
+        c.wait_for("only the distant jobs are delayed", lambda: counts(k)["delayed"] == 3000 - len(due))
+        k.produce("q", b"after")
+        ran += work_until(k, "q", b"after")
+        words = ("queue", "work", "q", "--", "sh", "-c", "cat; echo")
+        worker = k.launch("-s", k.servers, *words, stdout=subprocess.PIPE)
+        c.wait_for("no job waits", lambda: counts(k)["waiting"] + counts(k)["in_flight"] == 0)
+        worker.terminate()
+        ran += worker.communicate(timeout=c.DEADLINE)[0].split()
+        print(f"   {len(due)} due jobs, {len(ran) - 2} runs", flush=True)
+        c.same(sorted(ran), sorted([*due, b"before", b"after"]))
 
 
 def compact_with_each_leader(k):
