@@ -13,6 +13,7 @@ constexpr uint64_t kReadAheadBytes = 2u << 20;
 constexpr size_t kAvailableWhileParking = 1000;
 constexpr size_t kSlotsOfBusyKey = 64;
 constexpr size_t kMaxGrowths = 16;
+constexpr int64_t kAwaitedRetryMs = 1'200'000;
 constexpr size_t kMaxUnjoinedSpans = 16 * ParkedSpans::kMaxSpans;
 
 /// Rounds up by at most an eighth of the delay, so that jobs which failed together share a range.
@@ -363,14 +364,21 @@ void DeliveryWindow::follow_growth(uint32_t partitions, Offset end) {
   has_new_counts_ = true;
 }
 
-// A job for next month must not stop the whole queue, so its key's order is not kept.
+// A job for next month must not stop the whole queue, so its key's order is not kept. Neither must
+// a delay that a worker has chosen, which is any that is much longer than the queue's own.
 uint32_t DeliveryWindow::ordered_partitions() const {
   if (state_.growths.empty()) return state_.partitions;
   const auto& [partitions, offset] = state_.growths.front();
-  const bool is_finished = cursor_ >= offset && unloaded_.all().empty() && idle_keys_.empty() &&
-                           available_.empty() && suspects_.empty() && locks_.empty() &&
-                           retrying_.empty() && dying_.empty() && unread_.empty() &&
-                           !may_have_due_jobs();
+  int64_t awaited_ms = kAwaitedRetryMs;
+  for (const int64_t delay_ms : rule_.retry_delays_ms)
+    awaited_ms = std::max(awaited_ms, 2 * delay_ms);
+  const Time next_retry = std::min(unloaded_.next_deadline(),
+                                   retrying_.empty() ? Time{INT64_MAX} : retrying_.begin()->first);
+  const bool is_finished = cursor_ >= offset && unloaded_.without_turns().empty() &&
+                           unloaded_.due().empty() && idle_keys_.empty() && available_.empty() &&
+                           suspects_.empty() && locks_.empty() &&
+                           next_retry > time_.now.plus_ms(awaited_ms) && dying_.empty() &&
+                           unread_.empty() && !may_have_due_jobs();
   return is_finished ? partitions : partitions - 1;
 }
 

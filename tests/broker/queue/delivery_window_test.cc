@@ -308,6 +308,22 @@ TEST(QueueRule, ParsesDurations) {
     EXPECT_FALSE(age(bad)) << bad;
 }
 
+TEST_F(DeliveryWindowTest, AGrowthWaitsForAShortChosenDelayButNotForALongOne) {
+  open({{wire::kQueueKeyOrder, "true"}}, {1, 2});
+  window_.follow_growth(1, {0});
+  take();
+  ASSERT_TRUE(
+      window_.acknowledge({{{0}, 1, kRelease, 60'000}, {{1}, 1, kRelease, 86'400'000}}, 1).ok());
+  window_.follow_growth(2, {2});
+  EXPECT_EQ(window_.ordered_partitions(), 1U);
+
+  wait(60'000);
+  ASSERT_EQ(take(), Offsets{0});
+  ASSERT_TRUE(acknowledge(0, kAccept));
+
+  EXPECT_EQ(window_.ordered_partitions(), 2U);
+}
+
 TEST_F(DeliveryWindowTest, AWorkersOwnDelayReplacesTheRetryDelayAtEveryLeader) {
   const SettingMap configs = {{wire::kQueueRetryDelays, "1000"}, {wire::kQueueDeliveryLimit, "2"}};
   open(configs, {0, 0, 0});
