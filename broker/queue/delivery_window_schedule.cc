@@ -70,7 +70,11 @@ void DeliveryWindow::begin_schedule(Offset offset) {
 bool DeliveryWindow::may_read_past_schedule() const {
   const Schedule& schedule = state_.schedule;
   if (index_ == nullptr) return schedule.id == 0;
-  if (schedule.is_empty() || !schedule.is_ordered) return true;
+  if (schedule.is_empty()) return true;
+  // An index that falls behind would stop the due jobs, and a full disk must not stop the others.
+  if (!schedule.is_ordered)
+    return !has_complete_index() || index_->unsaved_jobs() < limits_.unsaved_jobs ||
+           index_->cannot_save();
   return has_complete_index() && index_->unsaved_jobs() < limits_.unsaved_jobs &&
          schedule.behind.word_count() < limits_.ranges / 2;
 }

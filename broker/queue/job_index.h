@@ -41,6 +41,8 @@ class JobIndex {
   /// Forgets all jobs, and frees its rows.
   void discard();
   Index saved_entry() const { return head_.entry; }
+  /// The last save has failed, and not because the store was busy.
+  bool cannot_save() const { return cannot_save_; }
   size_t unsaved_jobs() const { return unsaved_; }
   uint64_t stored_bytes() const { return machine_.empty() ? 0 : store_.size(machine_); }
   /// Why it has started over, since the last call.
@@ -129,6 +131,7 @@ class JobIndex {
   std::deque<std::pair<Offset, Jobs>> recent_;  ///< the pages that it has read last
   Offset erased_to_;                            ///< in the current pass over the pages
   std::optional<Error> failure_;
+  bool cannot_save_ = false;
 
   bool leads_ = false;
   /// For each page, a lower bound of its parked jobs, and of those that are not in `due_jobs_`.

@@ -128,8 +128,11 @@ Result<void> JobIndex::write(store::StateBatch& batch, const JobIndexHead& head)
     const std::string machine =
         machine_.empty() ? std::string(kJobMachinePrefix) + std::to_string(new_id_()) : machine_;
     batch.put(std::string(kJobHeadRow), head.encode());
-    ASSIGN(const Index writes, store_.applied(machine));
-    TRY(store_.apply(machine, writes.plus(1), batch));
+    const Result<Index> writes = store_.applied(machine);
+    const Result<void> written =
+        writes.ok() ? store_.apply(machine, writes->plus(1), batch) : writes.error();
+    cannot_save_ = !written.ok() && written.error().code != Code::kBusy;
+    if (!written.ok()) return written.error();
     machine_ = machine;
   }
   head_ = head;

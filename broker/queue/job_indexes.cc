@@ -10,7 +10,7 @@ namespace {
 constexpr int64_t kFollowStatesMs = 200, kSaveIndexMs = 1000, kMeasureIndexesMs = 5000,
                   kFlushIndexesMs = 15'000;
 constexpr int64_t kReadIndexAgainMs = 200, kIndexAfterFailureMs = 5000;
-constexpr uint32_t kIndexReadBytes = 256u << 10, kAwaitIndexDownloadMs = 2000;
+constexpr uint32_t kIndexReadBytes = 1u << 20, kAwaitIndexDownloadMs = 2000;
 constexpr uint64_t kMaxIndexReads = 8;
 constexpr size_t kJobsPerSave = 4096, kMaxUnsavedJobs = 32'768, kMaxUnsavedJobsOfBroker = 131'072;
 

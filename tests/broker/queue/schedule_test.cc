@@ -140,6 +140,17 @@ TEST(Schedule, AJobRunsWhenTheRecordThatItWaitedForIsDeleted) {
   }
 }
 
+TEST(Schedule, ABulkOfJobsIsReadOnceByItsLeader) {
+  ParkingModel model(1, false, 64);
+  model.use_indexes();
+  for (int job = 0; job < 5000; ++job) model.append(0, 0, 100'000);
+
+  ASSERT_FALSE(model.work(kAccept));
+
+  EXPECT_EQ(model.window().counts({}).delayed, 5000U);
+  EXPECT_EQ(model.indexed_records(), 0U);
+}
+
 TEST(Schedule, TheIndexShrinksAsJobsEnd) {
   ParkingModel model(1, true, 64);
   model.use_indexes();
