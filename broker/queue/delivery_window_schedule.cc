@@ -40,6 +40,7 @@ void DeliveryWindow::renew_schedule() {
   edit_schedule().id = index_->new_id();
   state_.schedule.has_lost_jobs = false;
   reorder_behind_.reset();
+  has_stale_begin_ = true;
   index_->follow(state_.schedule);
 }
 
@@ -164,6 +165,7 @@ bool DeliveryWindow::release_due() {
                                         static_cast<int64_t>(schedule.count / kJobsPerReorderMs));
   if (reorder_behind_ && time_.now >= *reorder_behind_) renew_schedule();
   index_->follow(schedule);
+  has_stale_begin_ |= !has_complete_index();  // the new index may lack a compacted first job
   if (schedule.is_empty() || !has_complete_index()) return false;
   for (size_t jobs = 0; jobs < kJobsReleasedPerStep && may_release(); ++jobs) {
     const std::optional<ScheduledJob> job = index_->next_due(schedule, due_until_ms());

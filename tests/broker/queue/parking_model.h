@@ -89,6 +89,10 @@ class ParkingModel {
       if (uses_indexes_ && leader().unsaved_jobs() >= 600) store();
     }
   }
+  void compact_first() {
+    jobs_.erase(log_.front().offset);
+    log_.erase(log_.begin());
+  }
   /// Deletes the first records.
   void trim(size_t records) {
     records = std::min(records, log_.size() - 1);

@@ -151,6 +151,21 @@ TEST(Schedule, ABulkOfJobsIsReadOnceByItsLeader) {
   EXPECT_EQ(model.indexed_records(), 0U);
 }
 
+TEST(Schedule, ItEndsAlthoughItsFirstRecordIsGoneFromANewIndex) {
+  ParkingModel model(1, false, 64);
+  model.use_indexes();
+  for (int job = 0; job < 3; ++job) model.append(0, 0, 1000);
+  ASSERT_FALSE(model.work(kAccept));
+
+  model.compact_first();
+  model.flip_order();
+  ASSERT_FALSE(model.window().release_due());
+  finish_schedule(model, 1000);
+
+  EXPECT_EQ(model.left(), 0U);
+  EXPECT_TRUE(model.window().state().schedule.is_empty());
+}
+
 TEST(Schedule, TheIndexShrinksAsJobsEnd) {
   ParkingModel model(1, true, 64);
   model.use_indexes();
