@@ -145,7 +145,9 @@ void DeliveryWindow::release(const ScheduledJob& job) {
   has_stale_begin_ |= job.offset <= schedule.begin;
   index_->update(job.offset, job.offset.plus(1), schedule, due_until_ms());
   const ParkedKey* parked = state_.keys.find(job.key);
-  if (job.key != 0 && job.offset >= schedule.ordered_from &&
+  // A change of the isolation level can show a job that is out of its key's order.
+  if (job.key != 0 && job.offset >= (parked ? parked->end : Offset{}) &&
+      job.offset >= schedule.ordered_from &&
       (parked || (rule_.orders_keys && !has_room_for_key(job.key))))
     return put_key({job.key, parked ? parked->begin : job.offset, job.offset.plus(1),
                     parked ? parked->count + 1 : 1});

@@ -48,8 +48,7 @@ void JobIndex::add(const RecordRun& run, const DeliveryState& state) {
                      true};
     if (!is_behind && (job.due_ms == 0 || !job.is_parked_in(schedule))) continue;
     if (record.offset < schedule.spans_end && !state.spans.has(record)) continue;
-    // The leader has put any other job behind its key if it is due before the last one.
-    if (job.key != 0 && (is_behind || job.offset < schedule.ordered_from)) {
+    if (job.key != 0) {
       const std::optional<ScheduledJob> last = last_of(job.key, schedule);
       if (head_.schedule != schedule.id) return;
       if (last && is_behind) job.due_ms = std::max(job.due_ms, last->due_ms);

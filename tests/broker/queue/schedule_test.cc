@@ -166,6 +166,21 @@ TEST(Schedule, ItEndsAlthoughItsFirstRecordIsGoneFromANewIndex) {
   EXPECT_TRUE(model.window().state().schedule.is_empty());
 }
 
+// An aborted record becomes visible when the isolation level changes.
+TEST(Schedule, AnIndexFindsTheLastJobOfAKeyAmongRecordsThatTheLeaderDidNotSee) {
+  store::MemoryStateStore rows;
+  JobIndex index(
+      rows, [] { return 1; }, Uid{1}, "q");
+  DeliveryState state;
+  state.schedule = {{.id = 1, .end = {2}, .is_ordered = true}};
+  const std::vector<QueuedRecord> log = {{{0}, 7, 1000}, {{1}, 7, 100}};
+
+  index.follow(state.schedule);
+  index.add({{0}, {2}, log}, state);
+
+  EXPECT_EQ(index.last_of(7, state.schedule).value_or(ScheduledJob{}).due_ms, 1000);
+}
+
 TEST(Schedule, TheIndexShrinksAsJobsEnd) {
   ParkingModel model(1, true, 64);
   model.use_indexes();
