@@ -23,6 +23,7 @@ void DeliveryWindow::use_index(JobIndex& index) {
     for (const auto& [begin, span] : spans) schedule.count += span.count;
     schedule.is_ordered = orders_schedule();
     schedule.id = index.new_id();
+    schedule.max_unpacked_bytes = limits_.max_unpacked_bytes;
   }
   index.step_down();
   index.lead(state_.schedule);

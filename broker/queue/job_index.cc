@@ -46,8 +46,9 @@ void JobIndex::add(const RecordRun& run, const DeliveryState& state) {
                      record.bytes,
                      is_behind,
                      true};
+    if (record.offset < schedule.spans_end)
+      job.due_ms = job.not_before_ms = state.spans.due_ms_of(record).value_or(0);
     if (!is_behind && (job.due_ms == 0 || !job.is_parked_in(schedule))) continue;
-    if (record.offset < schedule.spans_end && !state.spans.has(record)) continue;
     if (job.key != 0) {
       const std::optional<ScheduledJob> last = last_of(job.key, schedule);
       if (head_.schedule != schedule.id) return;

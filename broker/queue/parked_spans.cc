@@ -45,12 +45,14 @@ std::optional<int64_t> ParkedSpans::next_time_ms() const {
   return waiting_.empty() ? std::nullopt : std::optional(waiting_.begin()->first - kLeadMs);
 }
 
-bool ParkedSpans::has(const QueuedRecord& record) const {
+std::optional<int64_t> ParkedSpans::due_ms_of(const QueuedRecord& record) const {
   const auto next = spans_.upper_bound(record.offset);
-  if (next == spans_.begin()) return false;
+  if (next == spans_.begin() || record.offset >= std::prev(next)->second.end) return std::nullopt;
   const ParkedSpan& span = std::prev(next)->second;
-  return record.offset < span.end && record.not_before_ms >= span.first_ms &&
-         !(span.is_keyless && record.key != 0);
+  if (record.not_before_ms == QueuedRecord::kUndecodable) return span.last_ms;
+  const bool is_own =
+      record.not_before_ms >= span.first_ms && !(span.is_keyless && record.key != 0);
+  return is_own ? std::optional(record.not_before_ms) : std::nullopt;
 }
 
 std::optional<Offset> ParkedSpans::next_offset(Offset from) const {

@@ -47,8 +47,8 @@ class ParkedSpans {
   /// in a span that joins no neighbor, or parks none and returns false.
   bool park_apart(std::span<const QueuedRecord> records);
 
-  /// Whether the record is the job of a span.
-  bool has(const QueuedRecord& record) const;
+  /// When the record is due, if it is the job of a span or may be one.
+  std::optional<int64_t> due_ms_of(const QueuedRecord& record) const;
   /// The first offset from `from` on that is in a span.
   std::optional<Offset> next_offset(Offset from) const;
 

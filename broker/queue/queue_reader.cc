@@ -56,6 +56,7 @@ bool QueueReader::follows_link() const {
 void QueueReader::open_index() {
   if (index_ || context_.catalog.feature_level() < kLevelJobIndexes) return;
   index_ = context_.indexes->open(spec_.uid, name_);
+  update_limits();
   window_.use_index(*index_);
   context_.changed.insert(spec_.uid);
 }

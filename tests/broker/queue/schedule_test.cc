@@ -181,6 +181,21 @@ TEST(Schedule, AnIndexFindsTheLastJobOfAKeyAmongRecordsThatTheLeaderDidNotSee) {
   EXPECT_EQ(index.last_of(7, state.schedule).value_or(ScheduledJob{}).due_ms, 1000);
 }
 
+TEST(Schedule, ARecordOfASpanThatCannotBeDecodedIsDueWithTheSpansLastJob) {
+  store::MemoryStateStore rows;
+  JobIndex index(
+      rows, [] { return 1; }, Uid{1}, "q");
+  DeliveryState state;
+  state.spans.apply(0, {{{0}, {1}, 1, 500, 900}});
+  state.schedule = {{.id = 1, .end = {1}, .spans_end = {1}}};
+  const std::vector<QueuedRecord> log = {{{0}, 0, QueuedRecord::kUndecodable}};
+
+  index.lead(state.schedule);
+  index.add({{0}, {1}, log}, state);
+
+  EXPECT_EQ(index.first_due(), (DuePosition{900, {0}}));
+}
+
 TEST(Schedule, TheIndexShrinksAsJobsEnd) {
   ParkingModel model(1, true, 64);
   model.use_indexes();
