@@ -199,7 +199,7 @@ void DeliveryWindow::set_schedule_begin(Offset begin) {
 
 uint64_t DeliveryWindow::drop_parked_below(Offset start) {
   const Schedule& schedule = state_.schedule;
-  if (schedule.is_empty() || schedule.begin >= start) return 0;
+  if (index_ == nullptr || schedule.is_empty() || schedule.begin >= start) return 0;
   const Offset begin = schedule.begin;
   const uint64_t count = schedule.count;
   uint64_t dropped = 0;

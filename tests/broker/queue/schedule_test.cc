@@ -196,6 +196,17 @@ TEST(Schedule, ARecordOfASpanThatCannotBeDecodedIsDueWithTheSpansLastJob) {
   EXPECT_EQ(index.first_due(), (DuePosition{900, {0}}));
 }
 
+TEST(Schedule, ACopyStaysAsItsSourceHasItWhenRecordsAreDeleted) {
+  DeliveryState state(Offset{10});
+  state.is_extended = true;
+  state.schedule = {{.id = 1, .copy_of = 2, .begin = {3}, .end = {10}, .count = 4}};
+  DeliveryWindow copy(state, {}, {});
+
+  copy.drop_below({5});
+
+  EXPECT_EQ(copy.state().whole("q", {}), state.whole("q", {}));
+}
+
 TEST(Schedule, TheIndexShrinksAsJobsEnd) {
   ParkingModel model(1, true, 64);
   model.use_indexes();
