@@ -10,6 +10,7 @@ namespace {
 constexpr uint64_t kNearJobOffsets = 4;
 constexpr uint32_t kMaxDueReadBytes = 512u << 10;
 constexpr size_t kDueJobsVisited = 64;
+constexpr size_t kMaxLoneTurns = 32;
 
 /// Jobs that were scheduled with one delay come due in the order of their offsets, and share a
 /// read.
@@ -84,6 +85,8 @@ void read_due_jobs(const DeliveryWindow& window, RecordCache& cache, Offset loca
 bool is_lone_unloaded(const DeliveryWindow& window, Offset offset) {
   const UnloadedJobs& unloaded = window.unloaded();
   if (unloaded.all().at(offset).end > offset.plus(1)) return false;
+  // An ordered queue waits for all of these, also for the retries that are not due.
+  if (window.rule().orders_keys && unloaded.without_turns().size() > kMaxLoneTurns) return false;
   const auto is_near = [offset](const std::set<Offset>& ranges) {
     const auto next = ranges.upper_bound(offset);
     return next != ranges.end() && *next < offset.plus(kNearJobOffsets);

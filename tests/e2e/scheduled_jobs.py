@@ -101,6 +101,22 @@ def test_an_archived_job_downloads_at_most_twice_its_batch_at_a_new_leader(archi
         c.require(0.5 < batches <= 2, batches)
 
 
+def test_a_new_leader_reads_the_archived_retries_of_an_ordered_queue_together(archive):
+    with c.Cluster(1, archive | FAST) as k:
+        k.on_cluster("topic", "create", "q", *(f"--config={one}" for one in TIERED))
+        k.on_cluster("queue", "create", "q", "--topic=q", "--ordered", "--retry-delays=1h")
+        send(k, ((b"%d" % key, b"%d" % (key % 2), 0) for key in range(600)), **{"batch.num.messages": 1})
+        worker = k.launch("-s", k.servers, "queue", "work", "q", "-q", "--jobs=8", "--", "grep", "-q", "0")
+        await_counts(k, delayed=300, waiting=0, in_flight=0)
+        worker.terminate()
+        await_eviction(k, "q")
+        k.dev("stop", 1)
+        k.dev("start", 1)
+        expect_only_a_new_key_runs(k, b"new")
+        downloads = k.counters(1)["archive_get_requests_total"]
+        c.require(downloads < 150, f"{downloads} downloads")
+
+
 def send_reminders(k, keys):
     """Each key has a job for tomorrow, and one for now behind it."""
     tomorrow = now_ms() + DAY_MS
