@@ -3,6 +3,9 @@
 #include <algorithm>
 
 namespace strandlog::broker {
+namespace {
+constexpr int64_t kReadStateAgainMs = 2000;
+}  // namespace
 
 bool CommittedStates::follow(const Replica& replica) {
   using Entry = store::QueueEntries::Entry;
@@ -13,6 +16,7 @@ bool CommittedStates::follow(const Replica& replica) {
     if (at->is_snapshot) next = at;
   }
   for (; next != end && ticket_ == 0; ++next) {
+    if (next->index == reading_ && context_.turn.now < read_again_) return false;
     reading_ = next->index;
     store::ReadResult result;
     const uint64_t ticket = context_.replicas.new_ticket();
@@ -33,8 +37,11 @@ bool CommittedStates::follow(const Replica& replica) {
 bool CommittedStates::on_read(const store::ReadDone& event) {
   if (event.ticket != ticket_) return false;
   ticket_ = 0;
-  if (event.result.ok() || event.damaged)
-    apply(event.result.ok() ? *event.result : store::ReadResult{});
+  if (event.result.ok()) {
+    apply(*event.result);
+  } else {
+    read_again_ = context_.turn.now.plus_ms(kReadStateAgainMs);
+  }
   return true;
 }
 

@@ -6,8 +6,8 @@
 
 namespace strandlog::broker {
 
-/// It keeps only the schedule and the spans of each state. After an entry that it cannot
-/// read, it waits for the next snapshot.
+/// It keeps only the schedule and the spans of each state. At a corrupt entry, it waits for the
+/// repair or the next snapshot.
 class CommittedStates {
  public:
   struct Queue {
@@ -32,6 +32,7 @@ class CommittedStates {
   Index applied_, reading_;
   bool lacks_entry_ = false;
   uint64_t ticket_ = 0;
+  Time read_again_;
 };
 
 }  // namespace strandlog::broker

@@ -108,8 +108,12 @@ bool JobIndexes::is_subscribed(const Replica& replica, const std::string& queue,
 void JobIndexes::advance(Uid uid, const LedState& led_state) {
   const auto found = partitions_.find(uid);
   const Replica* replica = context_.replicas.find(uid);
-  if (found == partitions_.end() || replica == nullptr || !replica->group) return;
+  if (found == partitions_.end()) return;
   Partition& partition = found->second;
+  if (replica == nullptr || !replica->group) {  // it must not keep its share of the broker's limits
+    for (auto& [queue, one] : partition.queues) one.read.reset();
+    return partition.unsaved.set(0);
+  }
   bool has_many_unsaved = false;
   for (auto& [queue, one] : partition.queues) {
     if (led_state(queue) == nullptr) one.index->step_down();

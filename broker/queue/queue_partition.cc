@@ -45,6 +45,7 @@ bool QueuePartition::load(const Replica& replica) {
   context_.replicas.trim_gate().release(spec_.uid, kLoadingHold);  // advance() places the others
   follow_catalog();
   if (!log_.has_lost_state()) return true;
+  needs_snapshot_ = true;
   for (const std::string& name : queue_names(context_.catalog)) {
     const auto known = find_subscription(context_.catalog, name, spec_.topic);
     if (known && !readers_.contains(name)) create(replica, name, known->id, {});
@@ -214,6 +215,7 @@ std::vector<uint8_t> QueuePartition::encode(bool is_snapshot) const {
 Result<void> QueuePartition::append(Replica& replica, bool is_snapshot, ByteView body) {
   TRY(log_.append(replica, is_snapshot ? EntryKind::kQueueSnapshot : EntryKind::kQueueChanges,
                   body));
+  needs_snapshot_ &= !is_snapshot;
   for (auto& [name, reader] : readers_) {
     reader.is_new = false;
     reader.window().forget_changes();
@@ -232,7 +234,7 @@ void QueuePartition::flush(Replica& replica) {
     ranges += 1 + window.state().size() + window.state().dead_jobs.ranges().size();
   }
   if (has_changes) {
-    const bool is_snapshot = QueueLog::is_snapshot_due(replica, ranges);
+    const bool is_snapshot = needs_snapshot_ || QueueLog::is_snapshot_due(replica, ranges);
     const std::vector<uint8_t> body = encode(is_snapshot);
     Result<void> appended = log_.admit(replica, body.size());
     if (appended.ok()) appended = append(replica, is_snapshot, body);

@@ -60,6 +60,7 @@ class QueuePartition {
   const Term term_;
   QueueLog log_;
   bool is_loaded_ = false;
+  bool needs_snapshot_ = false;  ///< the replicas cannot follow the state past a lost entry
   Index followed_;  ///< in the catalog
   Index last_known_id_;  ///< a later subscription is not in the catalog yet
   std::map<std::string, QueueReader> readers_;
