@@ -83,7 +83,7 @@ def test_a_command_chooses_a_delay_that_outlives_the_leader():
     with c.Cluster(1) as k:
         create(k, "q", "--retry-delays=1h")
         web.produce(k, "q", b"0\n30d\nsoon\n")
-        script = "[ $STRANDLOG_JOB_DELIVERIES = 2 ] || { cat >&3; exit 1; }"
+        script = "[ $STRANDLOG_JOB_DELIVERIES = 2 ] || { echo $(cat) >&3; exit 1; }"
         worker = k.launch("-s", k.servers, "queue", "work", "q", "--delay-from-fd3", "--", "sh", "-c", script)
 
         def hours():

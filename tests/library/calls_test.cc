@@ -188,6 +188,7 @@ struct Application {
         CALL(member.close(0ms)),
         CALL(queue->fd()),
         CALL(queue->release(job)),
+        CALL(queue->release_after(job, 1ms)),
         CALL(queue->poll(1, 0ms)),
         CALL(queue->reject(job)),
         CALL(queue->commit_async()),

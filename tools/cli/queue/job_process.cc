@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cctype>
 #include <csignal>
@@ -117,6 +118,7 @@ Result<std::optional<client::milliseconds>> DelayFile::read() const {
   std::array<char, 64> bytes{};
   const auto size =
       static_cast<size_t>(std::max<ssize_t>(pread(fd(), bytes.data(), bytes.size(), 0), 0));
+  std::ranges::replace(bytes, '\n', ' ');
   const std::string_view text = trimmed({bytes.data(), size});
   if (text.empty()) return std::optional<client::milliseconds>();
   const std::optional<int64_t> ms = parse_duration_ms(text, "s");
