@@ -95,6 +95,8 @@ class DeliveryWindow {
   bool release_due();
   /// Released jobs whose records are not in memory. They hold up only their keys.
   const std::set<Offset>& unread() const { return unread_; }
+  /// Due jobs that are still parked.
+  uint64_t overdue_jobs() const { return has_complete_index() ? index_->due_jobs() : 0; }
   bool has_unread(Offset begin, Offset end) const;
   uint32_t bytes_of(Offset offset) const { return slots_.at(offset).record.bytes; }
   /// The records in this range are in memory.
@@ -291,6 +293,7 @@ class DeliveryWindow {
   void begin_schedule(Offset offset);
   Parking park(const QueuedRecord& record);
   void release(const ScheduledJob& job);
+  void sweep();
   void set_schedule_begin(Offset begin);
   uint64_t drop_parked_below(Offset start);
   void purge_schedule();

@@ -18,8 +18,7 @@ QueueCounts DeliveryWindow::counts(Offset log_end) const {
     (span.last_ms <= time_.wall_ms ? counts.waiting : counts.delayed) += span.count;
   for (const auto& [key, parked] : state_.keys.all()) counts.waiting += parked.count;
   const Schedule& schedule = state_.schedule;
-  const uint64_t waiting = std::min(
-      schedule.count, schedule.behind.count() + (has_complete_index() ? index_->due_jobs() : 0));
+  const uint64_t waiting = std::min(schedule.count, schedule.behind.count() + overdue_jobs());
   counts.waiting += waiting;
   counts.delayed += schedule.count - waiting;
   const auto consider = [&](Offset offset) {

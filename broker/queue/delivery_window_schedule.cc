@@ -7,7 +7,7 @@
 namespace strandlog::broker {
 namespace {
 
-constexpr size_t kJobsReleasedPerStep = 1000;
+constexpr size_t kPagesSweptPerStep = 32;
 constexpr size_t kPagesScannedPerStep = 64, kMaxListedPages = 256;
 constexpr int64_t kReorderBehindMs = 5000;
 constexpr uint64_t kJobsPerReorderMs = 10;
@@ -61,11 +61,11 @@ void DeliveryWindow::begin_schedule(Offset offset) {
   Schedule& schedule = edit_schedule();
   schedule.begin = schedule.end = offset;
   if (schedule.id != 0 && schedule.is_ordered == orders_schedule() &&
-      schedule.released.ms <= due_until_ms())
+      std::max(schedule.released, schedule.sweep).ms <= due_until_ms())
     return index_->follow(schedule);
   schedule.is_ordered = orders_schedule();
   schedule.ordered_from = offset;
-  schedule.released = {};
+  schedule.released = schedule.sweep = {};
   renew_schedule();
 }
 
@@ -105,7 +105,7 @@ DeliveryWindow::Parking DeliveryWindow::park(const QueuedRecord& record) {
     // Another replica may know another due time of a job that is behind its key.
     job.is_behind = last->is_behind || last->due_ms > job.due_ms;
     job.due_ms = std::max(job.due_ms, last->due_ms);
-  } else if (job.due_ms <= 0 || job.position() <= schedule.released) {
+  } else if (job.due_ms <= 0 || schedule.has_released(job.position())) {
     return Parking::kPassed;
   } else if (!is_future && has_complete_index() &&
              index_->first_due().value_or(job.position()) >= job.position()) {
@@ -134,17 +134,16 @@ bool DeliveryWindow::may_have_due_jobs() const {
 
 // An unloaded job may be the earlier one of a due job's key.
 bool DeliveryWindow::may_release() const {
-  return (!rule_.orders_keys || unloaded_.without_turns().empty()) &&
+  return time_.is_confirmed && (!rule_.orders_keys || unloaded_.without_turns().empty()) &&
          due_jobs_ < limits_.due_jobs && free_slots() > 0 && state_.range_count() < limits_.ranges;
 }
 
 void DeliveryWindow::release(const ScheduledJob& job) {
   Schedule& schedule = edit_schedule();
-  schedule.released = std::max(schedule.released, job.position());
+  schedule.sweep.offset = std::max(schedule.sweep.offset, job.offset.plus(1));
   schedule.behind.erase(job.offset);
   if (schedule.count > 1) --schedule.count;
   has_stale_begin_ |= job.offset <= schedule.begin;
-  index_->update(job.offset, job.offset.plus(1), schedule, due_until_ms());
   const ParkedKey* parked = state_.keys.find(job.key);
   // A change of the isolation level can show a job that is out of its key's order.
   if (job.key != 0 && job.offset >= (parked ? parked->end : Offset{}) &&
@@ -155,6 +154,23 @@ void DeliveryWindow::release(const ScheduledJob& job) {
   unpark({job.offset, job.key, job.not_before_ms, job.is_behind ? time_.wall_ms : job.due_ms,
           job.bytes},
          true);
+}
+
+void DeliveryWindow::sweep() {
+  const Schedule& schedule = state_.schedule;
+  const int64_t now_ms = due_until_ms();
+  for (size_t pages = 0; pages < kPagesSweptPerStep && has_complete_index(); ++pages) {
+    if (!may_release()) return;
+    if (!schedule.is_sweeping()) {
+      if (!may_have_due_jobs()) return;
+      edit_schedule().sweep = {std::max(now_ms, schedule.released.ms + 1), {}};
+    }
+    const auto jobs = index_->next_due(schedule, now_ms);
+    if (!jobs) edit_schedule().released = {schedule.sweep.ms, schedule.end};
+    if (!jobs || jobs->empty()) continue;
+    for (auto job = jobs->begin(); job != jobs->end() && may_release(); ++job) release(*job);
+    index_->update(jobs->front().offset, jobs->front().offset.plus(1), schedule, now_ms);
+  }
 }
 
 bool DeliveryWindow::release_due() {
@@ -170,11 +186,7 @@ bool DeliveryWindow::release_due() {
   index_->follow(schedule);
   has_stale_begin_ |= !has_complete_index();  // the new index may lack a compacted first job
   if (schedule.is_empty() || !has_complete_index()) return false;
-  for (size_t jobs = 0; jobs < kJobsReleasedPerStep && may_release(); ++jobs) {
-    const std::optional<ScheduledJob> job = index_->next_due(schedule, due_until_ms());
-    if (!job) break;
-    release(*job);
-  }
+  sweep();
   index_->count_due(schedule, due_until_ms());
   if (has_stale_begin_ && has_complete_index()) {
     const Offset begin =

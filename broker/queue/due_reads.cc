@@ -11,24 +11,35 @@ constexpr uint64_t kNearJobOffsets = 4;
 constexpr uint32_t kMaxDueReadBytes = 512u << 10;
 constexpr size_t kDueJobsVisited = 64;
 constexpr size_t kMaxLoneTurns = 32;
+constexpr uint64_t kMaxBytesBetweenJobs = 8u << 10;
+constexpr uint64_t kDenseJobs = 16, kBacklogBytes = 8u << 20;
 
-/// Jobs that were scheduled with one delay come due in the order of their offsets, and share a
-/// read.
+/// Jobs with few bytes between them share a read. The sizes between them are guessed from theirs.
 std::set<Offset>::const_iterator read_near_jobs(const DeliveryWindow& window, RecordCache& cache,
                                                 std::set<Offset>::const_iterator next, Offset end,
                                                 bool is_remote) {
   const Offset first = *next;
   Offset last = first;
-  uint64_t bytes = 0;
-  for (; next != window.unread().end() && *next < std::min(end, last.plus(kNearJobOffsets)) &&
-         bytes < kMaxDueReadBytes && !cache.is_reading_due(*next);
-       ++next) {
+  uint64_t bytes = 0, jobs = 0;
+  for (; next != window.unread().end() && *next < end && bytes < kMaxDueReadBytes &&
+         !cache.is_reading_due(*next);
+       ++next, ++jobs) {
+    const uint64_t size = kEntryHeaderBytes + kBatchHeaderBytes + window.bytes_of(*next);
+    const uint64_t between = jobs == 0 ? 0 : next->value - last.value - 1;
+    if (between > kMaxBytesBetweenJobs / size) break;
     last = *next;
-    bytes += kEntryHeaderBytes + kBatchHeaderBytes + window.bytes_of(last);
+    bytes += (between + 1) * size;
   }
   const auto wanted =
-      static_cast<uint32_t>(last == first ? 1 : std::min<uint64_t>(bytes, kMaxDueReadBytes));
-  cache.read_due({first, wanted, true, is_remote}, last, window.rule().reads_committed);
+      static_cast<uint32_t>(jobs == 1 ? 1 : std::min<uint64_t>(bytes, kMaxDueReadBytes));
+  // In a dense backlog, the rest of the object and the next ones are due too.
+  const Schedule& schedule = window.state().schedule;
+  const uint64_t overdue = window.overdue_jobs();
+  const bool is_dense =
+      jobs >= kDenseJobs || 2 * overdue >= schedule.end.value - schedule.begin.value;
+  const bool is_backlog = is_remote && is_dense && overdue * bytes >= kBacklogBytes * jobs;
+  cache.read_due({first, wanted, true, is_remote, !is_backlog}, last,
+                 window.rule().reads_committed);
   return next;
 }
 
@@ -53,7 +64,7 @@ void prefetch_unloaded_jobs(const DeliveryWindow& window, RecordCache& cache, Of
        --left, ++next) {
     if (is_lone_unloaded(window, *next) && cache.find(*next) == nullptr &&
         !cache.is_reading_due(*next) && cache.may_read_due(true, window))
-      cache.read_due({*next, 1, true, true}, *next, window.rule().reads_committed);
+      cache.read_due({*next, 1, true, true, true}, *next, window.rule().reads_committed);
   }
 }
 

@@ -2,6 +2,7 @@
 #include "broker/queue/job_index.h"
 
 #include <algorithm>
+#include <iterator>
 
 namespace strandlog::broker {
 namespace {
@@ -17,7 +18,7 @@ void lower_to(std::optional<DuePosition>& bound, DuePosition position) {
 // A schedule moves back when the log has lost entries. Jobs that it parks again may have no rows.
 void JobIndex::follow(const Schedule& schedule) {
   const bool has_moved_back = schedule.end < head_.end || schedule.begin < head_.begin ||
-                              schedule.released < head_.released;
+                              schedule.released < head_.released || schedule.sweep < head_.sweep;
   if (schedule.id != head_.schedule || has_moved_back) {
     discard();
     head_.schedule = schedule.id;
@@ -80,6 +81,7 @@ void JobIndex::add(ScheduledJob job) {
   end_ = job.offset.plus(1);
   if (!leads_) return;
   auto next = page.next, uncounted = page.uncounted;
+  if (!swept_pages_.empty() && job.due_ms <= sweep_ms_) swept_pages_.insert(pages_.rbegin()->first);
   lower_to(next, job.position());
   if (!job.is_behind) lower_to(uncounted, job.position());
   set_bounds(page, next, uncounted, page.due_jobs);
@@ -140,6 +142,7 @@ void JobIndex::set_bounds(Page& page, std::optional<DuePosition> next,
 void JobIndex::lead(const Schedule& schedule) {
   follow(schedule);
   leads_ = true;
+  swept_pages_.clear();
   for (auto& [first, page] : pages_) {
     const auto bound = page.last >= schedule.begin ? std::optional(page.first_due) : std::nullopt;
     set_bounds(page, bound, bound, 0);
@@ -183,18 +186,26 @@ std::optional<DuePosition> JobIndex::first_due() const {
   return next_.empty() ? std::nullopt : std::optional(*next_.begin());
 }
 
-std::optional<ScheduledJob> JobIndex::next_due(const Schedule& schedule, int64_t wall_ms) {
-  for (int pages = 0;
-       pages < kPagesExaminedPerStep && !next_.empty() && next_.begin()->ms <= wall_ms; ++pages) {
-    const Offset offset = next_.begin()->offset;
-    const auto page = std::prev(pages_.upper_bound(offset));
+std::optional<std::vector<ScheduledJob>> JobIndex::next_due(const Schedule& schedule,
+                                                            int64_t wall_ms) {
+  if (std::exchange(sweep_ms_, schedule.sweep.ms) != schedule.sweep.ms) swept_pages_.clear();
+  if (swept_pages_.empty()) {
+    for (auto at = next_.begin(); at != next_.end() && at->ms <= schedule.sweep.ms; ++at)
+      swept_pages_.insert(std::prev(pages_.upper_bound(at->offset))->first);
+    if (swept_pages_.empty()) return std::nullopt;
+  }
+  Jobs due;
+  if (const auto page = pages_.find(*swept_pages_.begin()); page != pages_.end()) {
     const Jobs& jobs = read(page);
-    if (jobs.empty()) break;
-    const auto job = std::ranges::lower_bound(jobs, offset, {}, &ScheduledJob::offset);
-    if (job != jobs.end() && job->offset == offset && job->is_parked_in(schedule)) return *job;
+    if (jobs.empty()) return due;
+    std::ranges::copy_if(jobs, std::back_inserter(due), [&](const ScheduledJob& job) {
+      return job.due_ms <= schedule.sweep.ms && job.is_parked_in(schedule);
+    });
+    if (!due.empty()) return due;
     examine(page, schedule, wall_ms);
   }
-  return std::nullopt;
+  swept_pages_.erase(swept_pages_.begin());
+  return due;
 }
 
 void JobIndex::update(Offset begin, Offset end, const Schedule& schedule, int64_t wall_ms) {

@@ -71,8 +71,9 @@ class JobIndex {
   bool leads() const { return leads_; }
   /// No parked job is due before it. Nothing if it has none.
   std::optional<DuePosition> first_due() const;
-  /// Nothing if no job is due at `wall_ms`, and sometimes if it has to search further.
-  std::optional<ScheduledJob> next_due(const Schedule& schedule, int64_t wall_ms);
+  /// The parked jobs of the first page that has some which are due at the time of the sweep. Empty
+  /// if it has to search further, and nothing if the sweep has found all.
+  std::optional<std::vector<ScheduledJob>> next_due(const Schedule& schedule, int64_t wall_ms);
   /// Call it when jobs in this range are no longer parked.
   void update(Offset begin, Offset end, const Schedule& schedule, int64_t wall_ms);
   /// Brings due_jobs() closer to `wall_ms`.
@@ -136,6 +137,8 @@ class JobIndex {
   bool leads_ = false;
   /// For each page, a lower bound of its parked jobs, and of those that are not in `due_jobs_`.
   std::set<DuePosition> next_, uncounted_;
+  std::optional<int64_t> sweep_ms_;
+  std::set<Offset> swept_pages_;  ///< those that may have a job which is due then
   uint64_t due_jobs_ = 0;
 };
 

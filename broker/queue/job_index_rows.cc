@@ -89,6 +89,7 @@ void JobIndex::discard() {
   unsaved_keys_ = {};
   recent_.clear();
   next_.clear();
+  swept_pages_.clear();
   uncounted_.clear();
 }
 
@@ -145,6 +146,7 @@ Result<bool> JobIndex::save(const Schedule& committed, Index entry) {
   head.entry = entry;
   head.begin = committed.begin;
   head.released = committed.released;
+  head.sweep = committed.sweep;
   ASSIGN(const bool has_new_jobs, save_new_jobs(committed, head));
   head.end = head_.end;
   ASSIGN(const bool has_released, erase_released(committed, head));

@@ -53,7 +53,7 @@ std::optional<std::vector<ScheduledJob>> decode_job_page(ByteView bytes) {
 Bytes JobIndexHead::encode() const {
   store::FieldWriter writer;
   writer.id(replica).blob(view_of(queue)).number(schedule).id(end).id(entry).id(begin);
-  writer.number(released.ms).id(released.offset);
+  writer.number(released.ms).id(released.offset).number(sweep.ms).id(sweep.offset);
   return Bytes::take(writer.take());
 }
 
@@ -65,6 +65,7 @@ std::optional<JobIndexHead> JobIndexHead::decode(ByteView bytes) {
                     reader.id<Offset>(),
                     reader.id<Index>(),
                     reader.id<Offset>(),
+                    {reader.number<int64_t>(), reader.id<Offset>()},
                     {reader.number<int64_t>(), reader.id<Offset>()}};
   return reader.finished() ? std::optional(std::move(head)) : std::nullopt;
 }

@@ -25,7 +25,7 @@ struct ScheduledJob {
   DuePosition position() const { return {due_ms, offset}; }
   bool is_parked_in(const Schedule& schedule) const {
     if (offset < schedule.begin) return false;
-    return is_behind ? schedule.behind.contains(offset) : position() > schedule.released;
+    return is_behind ? schedule.behind.contains(offset) : !schedule.has_released(position());
   }
 };
 
@@ -43,7 +43,7 @@ struct JobIndexHead {
   // The committed state by which rows were last erased:
   Index entry = {};
   Offset begin = {};
-  DuePosition released = {};
+  DuePosition released = {}, sweep = {};
   bool operator==(const JobIndexHead&) const = default;
 
   Bytes encode() const;

@@ -39,7 +39,8 @@ Result<QueueReader*> take_copy(QueueContext& context, const QueuePartitions::Led
   if (Schedule& schedule = state.schedule; schedule.id != 0) {
     const Schedule& old = present.schedule;
     const bool continues = old.copy_of == schedule.id && old.begin <= schedule.begin &&
-                           old.end <= schedule.end && old.released <= schedule.released;
+                           old.end <= schedule.end && old.released <= schedule.released &&
+                           old.sweep <= schedule.sweep;
     schedule.copy_of = std::exchange(schedule.id, continues ? old.id : context.indexes->new_id());
   }
   return &led.queues->replace(*led.replica, request.queue, {reader.id(), std::move(state)});

@@ -59,7 +59,8 @@ void write_schedule(store::FieldWriter& writer, const QueueUpdate& update) {
   const ScheduleHead& head = update.schedule;
   writer.number(head.id).number(head.copy_of).varint(head.begin.value).varint(head.end.value);
   writer.varint(head.spans_end.value).varint(static_cast<uint64_t>(head.released.ms));
-  writer.varint(head.released.offset.value)
+  writer.varint(head.released.offset.value).varint(static_cast<uint64_t>(head.sweep.ms));
+  writer.varint(head.sweep.offset.value)
       .varint(head.count)
       .number<uint8_t>(head.is_ordered ? 1 : 0);
   writer.varint(head.ordered_from.value)
@@ -166,6 +167,7 @@ class UpdateReader {
             Offset{number()},
             Offset{number()},
             Offset{number()},
+            DuePosition{time(), Offset{number()}},
             DuePosition{time(), Offset{number()}},
             number(),
             byte(1) != 0,

@@ -77,10 +77,10 @@ bool RecordCache::may_read_due(bool is_remote, const DeliveryWindow& window) con
 
 void RecordCache::read_due(const Wanted& wanted, Offset last, bool reads_committed) {
   const size_t kind = wanted.is_remote ? 1 : 0;
-  lanes_[kind].reads.try_emplace(
-      {wanted.from, last}, context_, spec_, queue_,
-      RecordRead::Request{wanted.from, wanted.bytes, reads_committed, true, kAwaitDueDownloadMs},
-      context_.due_reads[kind]);
+  lanes_[kind].reads.try_emplace({wanted.from, last}, context_, spec_, queue_,
+                                 RecordRead::Request{wanted.from, wanted.bytes, reads_committed,
+                                                     wanted.is_exact, kAwaitDueDownloadMs},
+                                 context_.due_reads[kind]);
 }
 
 bool RecordCache::is_reading_due(Offset offset) const {

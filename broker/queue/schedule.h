@@ -10,7 +10,6 @@
 
 namespace strandlog::broker {
 
-/// Parked jobs are released in this order.
 struct DuePosition {
   int64_t ms = 0;
   Offset offset = {};
@@ -66,6 +65,9 @@ struct ScheduleHead {
   /// Below it, only the jobs of the state's ParkedSpans can be parked.
   Offset spans_end = {};
   DuePosition released = {};
+  /// The jobs that are due at its time are released in the order of their offsets, so that they
+  /// share their reads. Those below its offset are released already.
+  DuePosition sweep = {};
   uint64_t count = 0;  ///< an estimate after records were deleted
   /// Jobs from `ordered_from` on were parked behind the earlier ones of their keys.
   bool is_ordered = false;
@@ -76,11 +78,15 @@ struct ScheduleHead {
   bool operator==(const ScheduleHead&) const = default;
 
   bool is_empty() const { return begin >= end; }
+  bool is_sweeping() const { return sweep.ms > released.ms; }
+  bool has_released(DuePosition job) const {
+    return job <= released || (job.ms <= sweep.ms && job.offset < sweep.offset);
+  }
 };
 
-/// A job in [begin, end) is parked if its not-before time and its offset are after `released`. So
-/// the state does not grow with the scheduled jobs. A job that waits for an earlier one of its key
-/// is listed in `behind` instead: a rule could not find it once that record has been deleted.
+/// A job in [begin, end) is parked unless has_released() its not-before time and its offset. So the
+/// state does not grow with the scheduled jobs. A job that waits for an earlier one of its key is
+/// listed in `behind` instead: a rule could not find it once that record has been deleted.
 struct Schedule : ScheduleHead {
   OffsetSet behind = {};
 };

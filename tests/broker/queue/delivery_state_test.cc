@@ -149,8 +149,8 @@ TEST(DeliveryState, AnExportHasNeitherLocksNorAnOrigin) {
 TEST(DeliveryState, AScheduleIsStoredWithItsChanges) {
   DeliveryState state(Offset{200}), stored;
   state.is_extended = true;
-  static_cast<ScheduleHead&>(state.schedule) = {7,           8, {3},  {200}, {5},
-                                                {1000, {9}}, 4, true, {6},   1 << 20};
+  static_cast<ScheduleHead&>(state.schedule) = {7,           8, {3},  {200}, {5},    {1000, {9}},
+                                                {2000, {8}}, 4, true, {6},   1 << 20};
   for (const uint64_t offset : {4U, 63U, 64U, 70U, 199U}) state.schedule.behind.insert({offset});
   const auto store = [&](const QueueUpdate& update) {
     stored.apply(decode_queue_updates(encode_queue_updates({update})).value().at(0));

@@ -75,7 +75,7 @@ TEST(Schedule, EveryJobRunsWhenItIsDueAndIsAcceptedOnce) {
     EXPECT_EQ(model.left(), 0U);
     EXPECT_EQ(model.window().state().size(), 0U);
     EXPECT_TRUE(model.window().state().schedule.is_empty());
-    EXPECT_LT(model.stored_bytes(), 200U) << "only the heads remain";
+    EXPECT_LT(model.stored_bytes(), 300U) << "only the heads remain";
   }
 }
 
@@ -205,6 +205,21 @@ TEST(Schedule, ACopyStaysAsItsSourceHasItWhenRecordsAreDeleted) {
   copy.drop_below({5});
 
   EXPECT_EQ(copy.state().whole("q", {}), state.whole("q", {}));
+}
+
+TEST(Schedule, ABacklogOfDueJobsIsReleasedInTheOrderOfItsOffsets) {
+  ParkingModel model(1, false, 64);
+  model.use_indexes();
+  for (int job = 0; job < 1000; ++job) model.append(0, 0, model.dice().between(1, 2000));
+  ASSERT_FALSE(model.work(kAccept));
+  model.wait(2000);
+
+  for (uint64_t offset = 0; offset < 1000; ++offset) {
+    if (offset % 300 == 0) model.change_leader();
+    model.fill();
+    ASSERT_EQ(*model.window().available().begin(), Offset{offset});
+    ASSERT_TRUE(model.work(kAccept));
+  }
 }
 
 TEST(Schedule, TheIndexShrinksAsJobsEnd) {
