@@ -214,21 +214,28 @@ uint64_t DeliveryWindow::drop_parked_below(Offset start) {
   if (index_ == nullptr || schedule.is_empty() || schedule.begin >= start) return 0;
   const Offset begin = schedule.begin;
   const uint64_t count = schedule.count;
-  uint64_t dropped = 0;
+  std::vector<ScheduledJob> gone;
   if (has_complete_index()) {
     start = std::min(
         start, index_->scan(begin, kPagesScannedPerStep, schedule, [&](const ScheduledJob& job) {
-          dropped += job.offset < start ? 1 : 0;
+          if (job.offset < start) gone.push_back(job);
           return job.offset < start;
         }));
-  } else {
-    dropped = 1;  // at least
   }
+  const auto holds_up_its_key = [&](const ScheduledJob& job) {
+    const auto last = job.key != 0 && job.due_ms > due_until_ms()
+                          ? index_->last_of(job.key, schedule)
+                          : std::nullopt;
+    return last && last->is_behind && last->offset >= start;
+  };
+  if (schedule.behind.count() > 0 &&
+      (std::ranges::any_of(gone, holds_up_its_key) || !has_complete_index()))
+    edit_schedule().has_lost_jobs = true;
+  const uint64_t dropped = has_complete_index() ? gone.size() : 1;  // at least
   edit_schedule().count = std::max(count, dropped + 1) - dropped;
   set_schedule_begin(start);
   if (has_complete_index()) index_->update(begin, start, schedule, due_until_ms());
   has_stale_begin_ = true;
-  edit_schedule().has_lost_jobs |= dropped > 0 && schedule.behind.count() > 0;
   return schedule.is_empty() && !has_complete_index() ? count : dropped;
 }
 

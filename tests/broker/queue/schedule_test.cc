@@ -222,6 +222,21 @@ TEST(Schedule, ABacklogOfDueJobsIsReleasedInTheOrderOfItsOffsets) {
   }
 }
 
+TEST(Schedule, ADeletedJobThatNoOtherWaitsForKeepsTheIndexes) {
+  ParkingModel model(1, true, 64);
+  model.use_indexes();
+  model.append(0, 7, 86'400'000);
+  model.append(0, 8, 86'400'000);
+  model.append(0, 8, 0);
+  ASSERT_FALSE(model.work(kAccept));
+  const uint64_t id = model.window().state().schedule.id;
+
+  model.trim(1);
+  finish_schedule(model, 1000);
+
+  EXPECT_EQ(model.window().state().schedule.id, id);
+}
+
 TEST(Schedule, TheIndexShrinksAsJobsEnd) {
   ParkingModel model(1, true, 64);
   model.use_indexes();
