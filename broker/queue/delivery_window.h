@@ -93,6 +93,8 @@ class DeliveryWindow {
   }
   /// Gives slots to jobs that are due. True if it has more to do at once.
   bool release_due();
+  /// The log is compacted up to there.
+  void follow_compaction(Offset end);
   /// Released jobs whose records are not in memory. They hold up only their keys.
   const std::set<Offset>& unread() const { return unread_; }
   /// Due jobs that are still parked.

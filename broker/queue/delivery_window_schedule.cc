@@ -239,6 +239,16 @@ uint64_t DeliveryWindow::drop_parked_below(Offset start) {
   return schedule.is_empty() && !has_complete_index() ? count : dropped;
 }
 
+// A job that waits behind a scheduled one of its key is also what lets compaction remove that one.
+void DeliveryWindow::follow_compaction(Offset end) {
+  const Schedule& schedule = state_.schedule;
+  if (index_ == nullptr || schedule.behind.count() == 0 ||
+      end <= std::max(schedule.compacted_to, schedule.begin))
+    return;
+  edit_schedule().compacted_to = end;
+  edit_schedule().has_lost_jobs = true;
+}
+
 void DeliveryWindow::purge_schedule() {
   if (state_.schedule.is_empty()) return;
   set_schedule_begin(state_.schedule.end);

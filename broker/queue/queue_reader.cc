@@ -117,6 +117,7 @@ void QueueReader::advance(const Replica& replica, size_t queues) {
   }
   if (window_.suspects().empty()) awaits_idle_since_.reset();
   growth_.advance(replica);
+  if (const auto& prefix = replica.stored->prefix) window_.follow_compaction(prefix->clean_end());
   if (cache_.poll(window_)) context_.changed.insert(spec_.uid);  // requests may wait for it
   fill_window();
   read_due_jobs(window_, cache_, local_start_);

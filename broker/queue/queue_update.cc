@@ -66,6 +66,7 @@ void write_schedule(store::FieldWriter& writer, const QueueUpdate& update) {
   writer.varint(head.ordered_from.value)
       .varint(head.max_unpacked_bytes)
       .number<uint8_t>(head.has_lost_jobs ? 1 : 0)
+      .varint(head.compacted_to.value)
       .varint(update.behind.size());
   for (const OffsetSet::Word& word : update.behind) writer.varint(word.number).number(word.bits);
 }
@@ -173,7 +174,8 @@ class UpdateReader {
             byte(1) != 0,
             Offset{number()},
             number(UINT32_MAX),
-            byte(1) != 0};
+            byte(1) != 0,
+            Offset{number()}};
   }
 
   QueueUpdate::Extension extension() {

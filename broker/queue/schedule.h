@@ -75,6 +75,7 @@ struct ScheduleHead {
   uint64_t max_unpacked_bytes = 0;  ///< no leader has parked a job of a batch that needs more
   /// A job may wait behind one whose record was deleted, until the indexes are built again.
   bool has_lost_jobs = false;
+  Offset compacted_to = {};  ///< as the leader last saw it
   bool operator==(const ScheduleHead&) const = default;
 
   bool is_empty() const { return begin >= end; }

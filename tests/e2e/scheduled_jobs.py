@@ -146,6 +146,17 @@ def test_waiting_keys_outlive_their_leader_and_their_index():
         same(k.counters(k.leader("q"))["queue_window_records"], 0)
 
 
+def test_a_job_runs_when_compaction_has_removed_the_one_before_it():
+    with c.Cluster(1) as k:
+        k.on_cluster("topic", "create", "q", "--config=cleanup.policy=compact")
+        k.on_cluster("queue", "create", "q", "--topic=q", "--ordered")
+        send(k, [(b"a", b"superseded", now_ms() + DAY_MS), (b"a", b"now", 0)])
+        await_counts(k, delayed=1, waiting=1)
+        k.on_cluster("topic", "compact", "q")
+        same(work_until(k, "q", b"now"), [b"now"])
+        await_counts(k, delayed=0, waiting=0)
+
+
 def size_of(file):
     try:
         return file.stat().st_size
