@@ -175,7 +175,8 @@ void EntrySizes::tick() {
 // After a restart, a log with queues keeps its rows until keep() has been called for it.
 bool EntrySizes::is_needed(Uid uid, Offset end) const {
   const auto stored = context_.store.replicas().find(uid);
-  if (stored == context_.store.replicas().end()) return false;
+  if (stored == context_.store.replicas().end() || stored->second.life == store::Life::kDead)
+    return false;
   const auto log = logs_.find(uid);
   if (log == logs_.end())
     return !unneeded_.contains(uid) && !stored->second.queue_entries.list.empty();

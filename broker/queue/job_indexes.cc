@@ -77,7 +77,9 @@ void JobIndexes::measure() {
   uint64_t bytes = sizes_.stored_bytes();
   for (auto next = partitions_.begin(); next != partitions_.end();) {
     auto& [uid, partition] = *next;
-    const bool is_stored = context_.store.replicas().contains(uid);
+    const auto stored = context_.store.replicas().find(uid);
+    const bool is_stored =
+        stored != context_.store.replicas().end() && stored->second.life != store::Life::kDead;
     bool is_held = false;
     for (const auto& [queue, one] : partition.queues) {
       is_held |= one.index.use_count() > 1;
