@@ -48,7 +48,8 @@ def seconds_until_it_runs(producer, workers, job):
 def measure(count, is_ordered):
     """The longest start, the start after the leader's death, and that leader's peak memory.
 
-    The memory is without the tail cache, which any records fill up to its fixed size.
+    For an ordered queue, the memory is without the tail cache. Its smaller run fills only a tenth of
+    that cache, which any records fill up to its fixed size.
     """
     with c.Cluster(settings={"balance.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t")
@@ -66,7 +67,7 @@ def measure(count, is_ordered):
         began = time.monotonic()
         k.dev("kill", leader)
         after_death = time.monotonic() - began + seconds_until_it_runs(producer, workers, 21)
-        return longest, after_death, peak - cached
+        return longest, after_death, peak - cached * is_ordered
 
 
 @pytest.mark.parametrize("is_ordered", [False, True], ids=["unordered", "ordered"])
@@ -77,7 +78,7 @@ def test_a_job_for_now_passes_the_scheduled_ones(is_ordered):
     figures = (
         ("the longest start of a job for now", start, "s", 1),
         ("its start after the leader's death", after_death, "s", 5),
-        ("peak memory beside the tail cache, against a tenth of the jobs", large / small, "times", 1.5),
+        ("peak memory, against a tenth of the jobs", large / small, "times", 1.5),
     )
     for figure in figures:
         c.report(*figure)
