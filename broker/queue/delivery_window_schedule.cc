@@ -11,6 +11,7 @@ constexpr size_t kPagesSweptPerStep = 32;
 constexpr size_t kPagesScannedPerStep = 64, kMaxListedPages = 256;
 constexpr int64_t kReorderBehindMs = 5000;
 constexpr uint64_t kJobsPerReorderMs = 10;
+constexpr uint64_t kListedGroupOffsets = 1024;
 
 }  // namespace
 
@@ -263,6 +264,7 @@ void DeliveryWindow::list_schedule(Offset from, std::optional<wire::ListedJobs::
   Offset rest = std::max(from, schedule.begin);
   size_t rows = 0;
   uint64_t seen = 0;
+  bool is_group = false;  // the last row has jobs whose order does not matter
   const auto add = [&](const ScheduledJob& job) {
     const bool is_delayed = !job.is_behind && job.due_ms > time_.wall_ms;
     const wire::ListedJobs row{
@@ -270,8 +272,10 @@ void DeliveryWindow::list_schedule(Offset from, std::optional<wire::ListedJobs::
         is_delayed ? job.due_ms : 0};
     ++seen;
     if (row.state != state.value_or(row.state)) return true;
-    if (rows > 0 && all.back().offsets.end == job.offset && all.back().due_ms == row.due_ms) {
+    if (std::exchange(is_group, job.key == 0) && is_group && all.back().state == row.state &&
+        job.offset < all.back().offsets.begin.plus(kListedGroupOffsets)) {
       all.back().offsets.end = row.offsets.end;
+      all.back().due_ms = std::min(all.back().due_ms, row.due_ms);
       ++all.back().count;
       return true;
     }
