@@ -8,7 +8,7 @@
 namespace strandlog::sim {
 namespace {
 
-/// Every broker leads once with an index that it has followed, and once with one built anew.
+/// Every broker leads once with an index that it has followed, and once with a rebuilt one.
 void lead_reminders_everywhere(Story& story) {
   for (const bool wipes : {false, true}) {
     for (const size_t broker : {1U, 2U, 3U}) {
