@@ -33,19 +33,30 @@ constexpr size_t kSpareChunks = 16;
 }
 
 RoundBuffer::RoundBuffer(uint64_t chunk_bytes)
-    : pool_(std::make_shared<ChunkPool>(chunk_bytes, kSpareChunks)) {}
+    : pool_(std::make_shared<ChunkPool>(chunk_bytes, kSpareChunks)),
+      copies_(std::make_shared<ChunkPool>(kCopiedBytes, kSpareChunks)) {}
 
 void RoundBuffer::close_piece() {
-  uint64_t end = page_up(used_);
-  Chunk& chunk = chunks_.back();
-  std::memset(chunk.memory->data() + used_, 0, end - used_);
-  if (end > round_begin_) {
-    closed_.emplace_back(chunk.memory,
-                         ByteView(chunk.memory->data() + round_begin_, end - round_begin_));
+  last_end_ = nullptr;
+  const uint64_t bytes = open_bytes(), padded = page_up(bytes);
+  if (bytes == 0) return;
+  std::shared_ptr<Pages> memory = chunks_.back().memory;
+  uint8_t* begin = memory->data() + round_begin_;
+  if (bytes <= kCopiedBytes) {
+    memory = copies_->take(padded);
+    begin = static_cast<uint8_t*>(std::memcpy(memory->data(), begin, bytes));
+  } else {
+    used_ = round_begin_ + padded;
   }
-  round_closed_bytes_ += end - round_begin_;
-  used_ = end;
-  round_begin_ = end;
+  std::memset(begin + bytes, 0, padded - bytes);
+  closed_.emplace_back(std::move(memory), ByteView(begin, padded));
+  round_closed_bytes_ += padded;
+  round_begin_ = used_;
+}
+
+void RoundBuffer::skip_to_page() {
+  close_piece();
+  used_ = round_begin_ = page_up(used_);
 }
 
 void RoundBuffer::open_chunk(uint64_t bytes) {
@@ -57,32 +68,24 @@ void RoundBuffer::open_chunk(uint64_t bytes) {
   last_end_ = nullptr;
 }
 
-// One behind the other; a round goes on with the next page.
+// A round's piece is contiguous, so it ends before such a place.
 RoundBuffer::Place RoundBuffer::take_aside(uint64_t bytes) {
-  uint64_t begin = aside_used_ > 0 && bytes < kAlignedFrom ? aside_used_ : page_up(used_);
-  if (chunks_.empty() || chunks_.back().memory->size() - begin < bytes) {
-    open_chunk(bytes);
-    begin = 0;
-  } else if (aside_used_ == 0) {
-    close_piece();
-  }
-  aside_used_ = begin + bytes;
-  used_ = round_begin_ = page_up(aside_used_);
-  last_end_ = nullptr;
-  return {chunks_.back().memory->data() + begin, newest(), 0, false};
+  close_piece();
+  if (bytes >= kAlignedFrom) skip_to_page();
+  if (chunks_.empty() || chunks_.back().memory->size() - used_ < bytes) open_chunk(bytes);
+  uint8_t* data = chunks_.back().memory->data() + used_;
+  round_begin_ = used_ += bytes;
+  return {data, newest(), 0, false};
 }
 
 RoundBuffer::Place RoundBuffer::take(uint64_t bytes, bool aside) {
   if (aside) return take_aside(bytes);
-  if (bytes >= kAlignedFrom && !chunks_.empty()) {
-    close_piece();
-    last_end_ = nullptr;
-  }
+  const bool outgrows_copy = round_begin_ % kPageBytes != 0 && open_bytes() + bytes > kCopiedBytes;
+  if (bytes >= kAlignedFrom || outgrows_copy) skip_to_page();
   if (chunks_.empty() || chunks_.back().memory->size() - used_ < bytes) open_chunk(bytes);
   uint8_t* data = chunks_.back().memory->data() + used_;
   Place place{data, newest(), static_cast<uint32_t>(round_bytes()), data == last_end_};
   used_ += bytes;
-  aside_used_ = 0;
   last_end_ = data + bytes;
   return place;
 }

@@ -30,12 +30,14 @@ class ChunkPool : public std::enable_shared_from_this<ChunkPool> {
   std::vector<std::unique_ptr<Pages>> spare_;
 };
 
-/// A queue of chunks: the newest is being filled, the oldest are dropped whole. Each round's
-/// payload begins on a page, so that a round goes to disk as slices of chunks.
+/// A queue of chunks: the newest is being filled, the oldest are dropped whole. A round goes to
+/// disk as whole pages of chunks. A short one goes as a copy, so that it takes no padding here.
 class RoundBuffer {
  public:
   /// A place of this size begins on a page, so a segment can be written from it without a copy.
   static constexpr uint64_t kAlignedFrom = 96u << 10;
+  /// A piece of a round up to this size is copied.
+  static constexpr uint64_t kCopiedBytes = 8u << 10;
 
   explicit RoundBuffer(uint64_t chunk_bytes);
 
@@ -76,14 +78,15 @@ class RoundBuffer {
   uint64_t open_bytes() const { return used_ - round_begin_; }
   Place take_aside(uint64_t bytes);
   void close_piece();
+  void skip_to_page();
   void open_chunk(uint64_t bytes);
 
   std::shared_ptr<ChunkPool> pool_;
   std::deque<Chunk> chunks_;
+  std::shared_ptr<ChunkPool> copies_;
   uint64_t first_ = 1;  ///< number of chunks_.front()
   uint64_t bytes_ = 0;
   uint64_t used_ = 0;         ///< of the newest chunk
-  uint64_t aside_used_ = 0;   ///< the same, when the last place in it was aside; else 0
   uint64_t round_begin_ = 0;  ///< of the round's piece in the newest chunk
   uint64_t round_closed_bytes_ = 0;
   const uint8_t* last_end_ = nullptr;  ///< of the place taken last in this round

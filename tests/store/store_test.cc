@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "base/record_batch.h"
+#include "store/memory/round_buffer.h"
 #include "store/pages.h"
 #include "tests/store/store_model.h"
 
@@ -297,6 +298,25 @@ TEST(VerifyRun, NamesTheEntryThatIsWrong) {
   }
   EXPECT_FALSE(verify_run(run, test_spec(2).group, Index{1}).ok());
   EXPECT_FALSE(verify_run(run, test_spec(1).group, Index{2}).ok());
+}
+
+TEST(Store, SmallGroupCommitsTakeNoPageOfTheCacheEach) {
+  FakeDisk disk;
+  ModelledStore tested(disk, {});
+  ASSERT_TRUE(tested.open(1).ok());
+  tested.make(1);
+  for (size_t i = 0; i < 600; ++i) {
+    tested.append(1, Term{1}, 200);
+    if (i % 100 == 99) tested.append(1, Term{1}, RoundBuffer::kCopiedBytes);
+    tested.submit();
+    tested.after.clear();
+    ASSERT_TRUE(tested.settle());
+  }
+
+  EXPECT_EQ(tested.store().figures().tail_cache_bytes, 1u << 20);
+  tested.close();
+  ASSERT_TRUE(tested.open(2).ok());
+  EXPECT_TRUE(model_of(tested.store()) == tested.model);
 }
 
 }  // namespace
