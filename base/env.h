@@ -93,6 +93,7 @@ struct DiskDone {
   uint64_t ticket = 0;
   Result<uint64_t> result = uint64_t{0};  ///< bytes moved, or kIo / kDiskFull
   uint64_t busy_us = 0;                   ///< how long it ran, without its time in the lane's queue
+  bool has_failed_to_open = false;        ///< the error is that of Disk::open_later()
 };
 
 /// The only door to durable bytes. One shard thread uses it; the composition root owns it.
@@ -103,6 +104,10 @@ class Disk {
   virtual ~Disk() = default;
 
   virtual Result<FileHandle> open(const std::string& path, OpenMode mode) = 0;
+  /// Like open(), without blocking: each submitted operation tries to open the file until one has
+  /// succeeded. A mode for writing also creates the file's directory. Only for submit() and
+  /// close().
+  virtual FileHandle open_later(const std::string& path, OpenMode mode) = 0;
   virtual void close(FileHandle file) = 0;
   virtual Result<uint64_t> size(FileHandle file) = 0;
   /// Reads up to into.size() bytes at `position`; fewer only at the end of the file.

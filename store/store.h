@@ -234,7 +234,7 @@ struct DamagedEntries {
 struct ReadDone {
   uint64_t ticket = 0;
   Result<ReadResult> result;              ///< kCorruption: what it should begin with is damaged …
-  std::optional<DamagedEntries> damaged;  ///< … and this is what
+  std::optional<DamagedEntries> damaged;  ///< … and this is what; none with kBusy
 };
 /// Some entries of a replica cannot be read any more; it is well otherwise, and goes on. Told at
 /// each read that finds it, before the ReadDone, and by a start of what rotted in the journal.
@@ -267,7 +267,7 @@ struct DiskLane {
 using DiskLanes = std::array<DiskLane, DiskOp::kLanes>;
 
 /// One shard's thread uses it. Nothing but open() blocks for longer than a metadata call: a new
-/// journal or segment file, the walk to a truncation inside a segment, mend().
+/// journal file, the walk to a truncation inside a segment, mend().
 class Store {
  public:
   /// Opens the formatted directory behind `disk` (see data_directory.h): finds the journal's end,

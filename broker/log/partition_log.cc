@@ -115,6 +115,7 @@ PartitionLog::Outcome PartitionLog::finish(const DiskRead& begun,
   const Query& query = begun.query;
   if (event.result.ok())
     return replica ? run_of(*replica, begun, *event.result) : Run{.end = query.from};
+  if (event.result.error().code == Code::kBusy) return event.result.error();
   const std::string& why = event.result.error().text;
   std::optional<Offset> end;
   if (replica && replica->group && event.damaged)

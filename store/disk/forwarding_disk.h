@@ -15,6 +15,9 @@ class ForwardingDisk : public Disk {
   Result<FileHandle> open(const std::string& path, OpenMode mode) override {
     return disk_.open(path, mode);
   }
+  FileHandle open_later(const std::string& path, OpenMode mode) override {
+    return disk_.open_later(path, mode);
+  }
   void close(FileHandle file) override { disk_.close(file); }
   Result<uint64_t> size(FileHandle file) override { return disk_.size(file); }
   Result<uint64_t> read(FileHandle file, uint64_t position, MutableByteView into) override {

@@ -253,12 +253,14 @@ PosixDisk::~PosixDisk() {
   for (Lane& lane : lanes_) {
     if (lane.thread.joinable()) lane.thread.join();
   }
-  for (const auto& [handle, file] : files_) open_files_.remove(*file->descriptor);
+  for (const auto& [handle, file] : files_) {
+    if (file->descriptor) open_files_.remove(*file->descriptor);
+  }
   ::close(wake_fd_);
   ::close(root_fd_);
 }
 
-const std::shared_ptr<const PosixDisk::OpenFile>& PosixDisk::opened(FileHandle file) const {
+const std::shared_ptr<PosixDisk::OpenFile>& PosixDisk::opened(FileHandle file) const {
   auto it = files_.find(file);
   CHECK(it != files_.end());
   return it->second;
@@ -273,14 +275,20 @@ std::invoke_result_t<Use, int> PosixDisk::with_descriptor(const OpenFile& file, 
 
 // ------------------------------------------------------------------------------------- blocking
 
-Result<FileHandle> PosixDisk::open(const std::string& path, OpenMode mode) {
+Result<void> PosixDisk::connect(OpenFile& file, bool makes_directory) {
+  const std::lock_guard lock(file.opening);
+  if (file.descriptor) return {};
+  const std::string& path = file.path;
+  const OpenMode mode = file.mode;
+  if (const size_t slash = path.rfind('/'); makes_directory && slash != std::string::npos)
+    TRY(make_directory(path.substr(0, slash)));
   int flags = O_CLOEXEC | O_NOFOLLOW | (is_for_reading(mode) ? O_RDONLY : O_RDWR | O_CREAT);
-  constexpr std::chrono::milliseconds kTimeout(100);  // the event loop waits
+  constexpr std::chrono::milliseconds kTimeout(100);  // the event loop or a lane waits
   const bool direct = is_direct(mode);
   if (direct) flags |= O_DIRECT;
   int fd = open_files_.open_descriptor(path, flags, kTimeout);
   if (fd < 0 && direct && errno == EINVAL) {  // tmpfs and some FUSE file systems
-    if (!std::exchange(direct_refused_, true)) {
+    if (!direct_refused_.exchange(true)) {
       LOG(kWarn, "the file system does not support O_DIRECT: using buffered I/O");
     }
     flags &= ~O_DIRECT;
@@ -297,12 +305,26 @@ Result<FileHandle> PosixDisk::open(const std::string& path, OpenMode mode) {
     ::close(fd);
     return Error{Code::kIo, "open " + path + ": not a regular file"};
   }
-  FileHandle handle{next_handle_++};
   // A journal file or a file that is being read may be deleted meanwhile, and is still needed.
   const bool keep_open = path.starts_with(kJournalDirectory) || is_for_reading(mode);
-  files_[handle] = std::make_shared<const OpenFile>(
-      OpenFile{open_files_.add(fd, path, flags, keep_open), mode, path});
+  file.descriptor = open_files_.add(fd, path, flags, keep_open);
+  return {};
+}
+
+FileHandle PosixDisk::add(std::shared_ptr<OpenFile> file) {
+  const FileHandle handle{next_handle_++};
+  files_[handle] = std::move(file);
   return handle;
+}
+
+Result<FileHandle> PosixDisk::open(const std::string& path, OpenMode mode) {
+  auto file = std::make_shared<OpenFile>(path, mode);
+  TRY(connect(*file, false));
+  return add(std::move(file));
+}
+
+FileHandle PosixDisk::open_later(const std::string& path, OpenMode mode) {
+  return add(std::make_shared<OpenFile>(path, mode));
 }
 
 void PosixDisk::close(FileHandle handle) {
@@ -315,7 +337,7 @@ void PosixDisk::close(FileHandle handle) {
                           [&](const Task& task) { return task.file == it->second; });
     });
   }
-  open_files_.remove(*it->second->descriptor);
+  if (it->second->descriptor) open_files_.remove(*it->second->descriptor);
   files_.erase(it);
 }
 
@@ -465,6 +487,18 @@ Result<uint64_t> PosixDisk::run(const Task& task) {
   });
 }
 
+DiskDone PosixDisk::complete(const Task& task) {
+  if (task.file) {
+    const auto connected = connect(*task.file, !is_for_reading(task.file->mode));
+    if (!connected.ok())
+      return {.ticket = task.op.ticket, .result = connected.error(), .has_failed_to_open = true};
+  }
+  const auto began = std::chrono::steady_clock::now();
+  Result<uint64_t> result = run(task);
+  const auto busy_us = (std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1);
+  return {task.op.ticket, std::move(result), static_cast<uint64_t>(busy_us)};
+}
+
 void PosixDisk::serve(Lane& lane) {
   constexpr std::array kNames = {"disk-journal", "disk-read", "disk-background", "disk-direct"};
   name_this_thread(kNames[std::min(static_cast<size_t>(&lane - lanes_.data()), kNames.size() - 1)]);
@@ -475,11 +509,9 @@ void PosixDisk::serve(Lane& lane) {
     if (lane.queue.empty()) return;         // stopped and drained
     const Task& task = lane.queue.front();  // a deque keeps it in place while others are added
     lock.unlock();
-    const auto began = std::chrono::steady_clock::now();
-    Result<uint64_t> result = run(task);
-    const auto busy_us = (std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1);
+    DiskDone done = complete(task);
     lock.lock();
-    lane.done.push_back({task.op.ticket, std::move(result), static_cast<uint64_t>(busy_us)});
+    lane.done.push_back(std::move(done));
     has_done_[lane_number(task.op.lane)] = true;
     Task finished = std::move(lane.queue.front());
     lane.queue.pop_front();

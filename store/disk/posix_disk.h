@@ -46,6 +46,7 @@ class PosixDisk : public Disk {
   uint64_t idle_files_closed() const { return open_files_.idle_files_closed(); }
 
   Result<FileHandle> open(const std::string& path, OpenMode mode) override;
+  FileHandle open_later(const std::string& path, OpenMode mode) override;
   /// Waits for this file's submitted operations first.
   void close(FileHandle file) override;
   Result<uint64_t> size(FileHandle file) override;
@@ -66,14 +67,16 @@ class PosixDisk : public Disk {
 
  private:
   struct OpenFile {
-    std::shared_ptr<OpenFiles::File> descriptor;
-    OpenMode mode = OpenMode::kRead;
-    std::string path;
+    OpenFile(std::string name, OpenMode how) : mode(how), path(std::move(name)) {}
+    const OpenMode mode;
+    const std::string path;
+    std::mutex opening;
+    std::shared_ptr<OpenFiles::File> descriptor;  ///< null until connect() has succeeded
   };
   /// An operation with all its thread needs; the open file outlives it.
   struct Task {
     DiskOp op;
-    std::shared_ptr<const OpenFile> file;
+    std::shared_ptr<OpenFile> file;
   };
   struct Lane {
     std::mutex mutex;
@@ -86,11 +89,15 @@ class PosixDisk : public Disk {
 
   PosixDisk(int root_fd, int wake_fd);
   void serve(Lane& lane);
+  /// Opens the file for the first time. Any thread may call it.
+  Result<void> connect(OpenFile& file, bool makes_directory);
+  FileHandle add(std::shared_ptr<OpenFile> file);
+  DiskDone complete(const Task& task);
   Result<uint64_t> run(const Task& task);
   /// Calls `use` with the file's descriptor, which it opens again if it was closed.
   template <class Use>
   std::invoke_result_t<Use, int> with_descriptor(const OpenFile& file, const Use& use);
-  const std::shared_ptr<const OpenFile>& opened(FileHandle file) const;
+  const std::shared_ptr<OpenFile>& opened(FileHandle file) const;
 
   const int root_fd_;
   const int wake_fd_;
@@ -98,9 +105,9 @@ class PosixDisk : public Disk {
   const bool can_flush_all_;
   OpenFiles open_files_;
   uint64_t polls_ = 0;
-  bool direct_refused_ = false;
+  std::atomic<bool> direct_refused_{false};
   uint64_t next_handle_ = 1;
-  std::map<FileHandle, std::shared_ptr<const OpenFile>> files_;
+  std::map<FileHandle, std::shared_ptr<OpenFile>> files_;
   std::array<std::atomic<bool>, DiskOp::kLanes> has_done_{};  ///< by lane; poll() locks only those
   std::array<Lane, DiskOp::kLanes> lanes_;
 };

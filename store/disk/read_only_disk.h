@@ -42,6 +42,7 @@ class ReadOnlyDisk : public Disk {
   Result<void> allocate(FileHandle, uint64_t) override { return refused("allocate"); }
   Result<void> make_directory(const std::string& path) override { return refused("make " + path); }
   Result<void> remove(const std::string& path) override { return refused("remove " + path); }
+  FileHandle open_later(const std::string&, OpenMode) override { CHECK(false); }
   void submit(DiskOp) override { CHECK(false); }
   void poll(std::vector<DiskDone>&) override {}
 

@@ -85,7 +85,7 @@ void FileReaper::remove_dead(RoundNumber durable) {
     const Dead dead = dead_.front();
     dead_.pop_front();
     if (dead.round <= durable) filer_.give_up(dead.uid);  // what the disk had no room for
-    if (dead.round <= durable && filer_.idle(dead.uid)) {
+    if (dead.round <= durable && filer_.idle(dead.uid) && !reads_.uses(dead.uid)) {
       remove_directory(dead.uid);
     } else {
       dead_.push_back(dead);
@@ -105,10 +105,10 @@ void FileReaper::remove_directory(Uid uid) {
 void FileReaper::remove_dropped(RoundNumber older_image) {
   while (!dropped_.empty() && dropped_.front().round <= older_image) {
     const Dropped& first = dropped_.front();
-    auto writes = [&](const SegmentName& name) {
-      return filer_.writes(first.uid, name.first, name.term);
+    auto is_used = [&](const SegmentName& name) {
+      return filer_.writes(first.uid, name.first, name.term) || reads_.uses(first.uid, name);
     };
-    if (std::any_of(first.names.begin(), first.names.end(), writes)) return;
+    if (std::any_of(first.names.begin(), first.names.end(), is_used)) return;
     for (const SegmentName& name : first.names)
       to_remove_.push_back(segment_file_path(first.uid, name));
     mark<"store: segments that a trim dropped are removed">();

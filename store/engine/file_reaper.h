@@ -9,12 +9,13 @@
 #include "store/format/segment_format.h"
 #include "store/memory/replica_table.h"
 #include "store/segment/segment_filer.h"
+#include "store/segment/segment_reads.h"
 
 namespace strandlog::store {
 
 /// A file is deleted only when no recovery can need it. For a dead replica, that is when its death
 /// is durable. For a trimmed log, it is when both checkpoints know of the trim, because redo from
-/// the older one may walk through the segment. A file that is still being written waits.
+/// the older one may walk through the segment. A file that is still being written or read waits.
 ///
 /// Nothing here is durable. After a restart, the store reports its dead replicas and trimmed logs
 /// again. Used by the store's thread.
@@ -23,8 +24,8 @@ class FileReaper {
   /// The bit that marks the tickets of its disk operations.
   static constexpr uint64_t kTicket = uint64_t{1} << 59;
 
-  FileReaper(Disk& disk, ReplicaTable& table, SegmentFiler& filer)
-      : disk_(disk), table_(table), filer_(filer) {}
+  FileReaper(Disk& disk, ReplicaTable& table, SegmentFiler& filer, const SegmentReads& reads)
+      : disk_(disk), table_(table), filer_(filer), reads_(reads) {}
 
   /// Deletes the replica's directory once `round` is durable.
   void on_dead(Uid uid, RoundNumber round);
@@ -80,6 +81,7 @@ class FileReaper {
   Disk& disk_;
   ReplicaTable& table_;
   SegmentFiler& filer_;
+  const SegmentReads& reads_;
   std::deque<Dead> dead_;  ///< oldest first
   /// Dead replicas, in the order of their steps: the removal of their files has begun; a flush of
   /// the directory above them has begun; nothing is left of them on the disk.

@@ -215,7 +215,7 @@ class ShardStore final : public Store {
   std::set<Uid> ready_;                       ///< have a piece's worth of entries to file
   std::optional<std::vector<Uid>> evicting_;  ///< users of the oldest chunk that may still need it
   std::map<Uid, Settled> settled_;
-  FileReaper reaper_{disk_, table_, filer_};
+  FileReaper reaper_{disk_, table_, filer_, reads_};
   RoundNumber newest_image_, older_image_;  ///< what the durable base images show
   RoundNumber damaged_until_;               ///< rounds up to this one are damaged, or an image
   RoundNumber suspect_until_;               ///< those up to this one may be

@@ -124,16 +124,12 @@ Result<bool> ShardStore::read_from_segments(const ReplicaLog& log, const ReadReq
   if (!readable->index) readable->index = reads_.index_of(request.uid, range);
   // An index that is still to be made takes all of the file, which others may soon read, too.
   const bool is_direct = request.past_memory || (request.is_for_one && readable->index);
-  auto started = reads_.start({readable->file,
-                               readable->index,
-                               {request.from, last, request.max_bytes, request.takes_rot,
-                                log.state().start.index.plus(1), request.is_exact && !is_direct},
-                               ticket,
-                               is_direct});
-  if (started.ok()) return false;
-  if (started.error().code == Code::kBusy) return started.error();
-  bool is_gone = started.error().code == Code::kNotFound;
-  tell_damaged(request, ticket, is_gone ? all_of(range) : none_of(range), started.error().text);
+  TRY(reads_.start({readable->file,
+                    readable->index,
+                    {request.from, last, request.max_bytes, request.takes_rot,
+                     log.state().start.index.plus(1), request.is_exact && !is_direct},
+                    ticket,
+                    is_direct}));
   return false;
 }
 

@@ -133,7 +133,6 @@ void SegmentFiler::flush_together(const std::set<Uid>& uids) {
 // The old file goes on to be written and flushed beside its successor.
 void SegmentFiler::drain(Files& files, ReplicaLog& log) {
   if (files.writer->taken().bytes == 0) {
-    log.may_have_strays = true;  // its file exists, and no list has it
     files.writer.reset();
     return;
   }
@@ -244,7 +243,8 @@ Result<void> SegmentFiler::give(Uid uid, const DiskDone& done) {
     const uint64_t written = writer.written().bytes;
     auto mine = writer.on_done(done);
     unwritten_bytes_ -= writer.written().bytes - written;
-    if (mine.ok() || mine.error().code != Code::kDiskFull) return mine;
+    if (mine.ok() || (mine.error().code != Code::kDiskFull && mine.error().code != Code::kBusy))
+      return mine;
     refused_.push_back(uid);
     return true;
   };

@@ -27,12 +27,10 @@ Result<void> SegmentReads::start(const Wanted& wanted) {
   }
   auto read = std::make_unique<Read>();
   const OpenMode mode = wanted.is_direct ? OpenMode::kReadDirect : OpenMode::kRead;
-  auto handle = disk_.open(wanted.file.path, mode);
-  if (!handle.ok()) return handle.error();
   read->file = wanted.file;
   read->wish = wanted.wish;
   read->ticket = wanted.ticket;
-  read->handle = *handle;
+  read->handle = disk_.open_later(wanted.file.path, mode);
   if (wanted.index && !wanted.index->points().empty()) {
     read->reader.emplace(wanted.file, *wanted.index, wanted.wish);
     const ByteRange range = *read->reader->wanted();
@@ -47,6 +45,14 @@ Result<void> SegmentReads::start(const Wanted& wanted) {
   }
   ask(std::move(read), range);
   return {};
+}
+
+bool SegmentReads::uses(Uid uid, std::optional<SegmentName> name) const {
+  return std::ranges::any_of(reads_, [&](const auto& entry) {
+    const SegmentFile& file = entry.second->file;
+    return file.uid == uid &&
+           (!name || (file.range.first == name->first && file.range.term == name->term));
+  });
 }
 
 // New memory is dear: what is as long as most is used again.
@@ -161,7 +167,7 @@ std::optional<ByteRange> SegmentReads::next_page(Read& read, const Result<uint64
 SegmentReads::Finished SegmentReads::finish(std::unique_ptr<Read> read, Result<ReadResult> result) {
   disk_.close(read->handle);
   std::optional<DamagedEntries> damaged;
-  if (!result.ok()) damaged = read->damaged;
+  if (!result.ok() && result.error().code != Code::kBusy) damaged = read->damaged;
   return {read->file.uid, {read->ticket, std::move(result), damaged}, read->is_unreadable};
 }
 
@@ -172,6 +178,7 @@ std::optional<SegmentReads::Finished> SegmentReads::on_done(const DiskDone& done
   reads_.erase(found);
   bytes_ -= read->window->size();
   Result<uint64_t> got = done.result;
+  if (done.has_failed_to_open) return finish_unopened(std::move(read), got.error());
   if (read->reads_index) {
     take_index(*read, got);
     const ByteRange range = *wanted(*read);
@@ -200,6 +207,13 @@ std::optional<SegmentReads::Finished> SegmentReads::on_done(const DiskDone& done
   }
   ReadResult result = std::move(*read->reader).result();
   return finish(std::move(read), std::move(result));
+}
+
+SegmentReads::Finished SegmentReads::finish_unopened(std::unique_ptr<Read> read, const Error& why) {
+  const SegmentRange& range = read->file.range;
+  read->damaged = why.code == Code::kNotFound ? all_of(range) : none_of(range);
+  return finish(std::move(read),
+                Error{why.code == Code::kBusy ? Code::kBusy : Code::kCorruption, why.text});
 }
 
 // The disk gives nothing at all: that says nothing about the entries.

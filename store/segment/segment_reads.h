@@ -42,13 +42,14 @@ class SegmentReads {
     uint64_t ticket = 0;     ///< the asker's
     bool is_direct = false;  ///< from the medium
   };
-  /// Starts it. kBusy when too many are under way, kNotFound when the file is gone; anything else
-  /// when it cannot be opened.
+  /// Starts it. kBusy when too many are under way.
   Result<void> start(const Wanted& wanted);
+  /// A read may not have opened its file yet, so the file must stay. Without a name: any of them.
+  bool uses(Uid uid, std::optional<SegmentName> name = std::nullopt) const;
 
   struct Finished {
     Uid uid;
-    ReadDone done;               ///< of any error: kCorruption, and what is damaged
+    ReadDone done;  ///< kBusy without a descriptor; else kCorruption and what is damaged
     bool is_unreadable = false;  ///< the disk refused to read some of it
   };
   /// None while the read goes on. `done` carries one of this object's tickets.
@@ -110,6 +111,7 @@ class SegmentReads {
   Result<std::optional<ByteRange>> end_at_damage(Read& read, const Error& why);
   Finished finish(std::unique_ptr<Read> read, Result<ReadResult> result);
   Finished finish_unread(std::unique_ptr<Read> read, const Error& why);
+  Finished finish_unopened(std::unique_ptr<Read> read, const Error& why);
 
   Disk& disk_;
   uint64_t max_bytes_;

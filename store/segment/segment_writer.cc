@@ -53,8 +53,7 @@ Result<std::unique_ptr<SegmentWriter>> SegmentWriter::create(Seams seams,
                                                              uint64_t segment_bytes) {
   CHECK(header.first.value > 0);
   std::unique_ptr<SegmentWriter> writer(new SegmentWriter(seams, header, segment_bytes));
-  TRY(seams.disk.make_directory(segment_directory(header.uid)));
-  ASSIGN(writer->handle_, seams.disk.open(writer->path_, OpenMode::kWriteDirect));
+  writer->handle_ = seams.disk.open_later(writer->path_, OpenMode::kWriteDirect);
   writer->header_due_ = writer->name_due_ = true;
   return writer;
 }
@@ -207,14 +206,16 @@ void SegmentWriter::submit_flush(DiskOp::Kind kind, const std::string& path) {
   seams_.disk.submit(std::move(op));
 }
 
+void SegmentWriter::flush_name() {
+  submit_flush(DiskOp::Kind::kFlushDirectory, segment_directory(header_.uid));
+  submit_flush(DiskOp::Kind::kFlushDirectory, kSegmentsDirectory);
+}
+
 void SegmentWriter::flush() {
   bool name_asked =
       std::any_of(flushes_.begin(), flushes_.end(), [](auto& f) { return f.of_name; });
   if (is_mutant(Mutant::kNamesNotFlushed)) name_due_ = false;
-  if (name_due_ && !name_asked) {
-    submit_flush(DiskOp::Kind::kFlushDirectory, segment_directory(header_.uid));
-    submit_flush(DiskOp::Kind::kFlushDirectory, kSegmentsDirectory);
-  }
+  if (name_due_ && !name_asked) flush_name();
   submit_flush(DiskOp::Kind::kFlush, "");
 }
 
@@ -231,7 +232,7 @@ Result<bool> SegmentWriter::on_done(const DiskDone& done) {
   if (done.ticket == index_ticket_) {
     index_ticket_ = 0;
     // On a full disk the segment does without: whoever reads it scans it.
-    if (!done.result.ok() && done.result.error().code != Code::kDiskFull) {
+    if (!done.result.ok() && !is_missing_ && done.result.error().code != Code::kDiskFull) {
       return done.result.error();
     }
     bytes_written_ += done.result.ok() ? *done.result : 0;
@@ -248,7 +249,14 @@ Result<bool> SegmentWriter::on_done(const DiskDone& done) {
 Result<bool> SegmentWriter::on_piece_done(Piece& piece, const DiskDone& done) {
   if (!done.result.ok()) {
     piece.state = Piece::State::kRefused;
-    return done.result.error();
+    is_missing_ |= done.has_failed_to_open;
+    const Error& error = done.result.error();
+    const bool has_lost_descriptor = error.code == Code::kBusy && !done.has_failed_to_open;
+    return has_lost_descriptor ? Error{Code::kIo, error.text} : error;
+  }
+  if (std::exchange(is_missing_, false)) {  // earlier flushes of its name came too soon
+    name_due_ = true;
+    flush_name();
   }
   CHECK(*done.result == piece.bytes);
   piece.state = Piece::State::kWritten;
@@ -268,6 +276,9 @@ Result<bool> SegmentWriter::on_flush_done(const DiskDone& done) {
   if (it == flushes_.end()) return false;
   Flush flush = *it;
   flushes_.erase(it);
+  if (is_missing_ && (done.has_failed_to_open ||
+                      (!done.result.ok() && done.result.error().code == Code::kNotFound)))
+    return true;  // nothing is written yet
   if (!done.result.ok()) {
     // Nothing a flush says may be taken back or asked again: a full disk is a failure here too.
     return Error{Code::kIo, path_ + ": " + done.result.error().text};
@@ -276,7 +287,11 @@ Result<bool> SegmentWriter::on_flush_done(const DiskDone& done) {
   if (flush.of_name) return true;
   bool name_pending =
       std::any_of(flushes_.begin(), flushes_.end(), [](auto& f) { return f.of_name; });
-  if (!name_pending) name_due_ = false;
+  if (name_pending) {  // the file was created late
+    if (flushes_.back().of_name) submit_flush(DiskOp::Kind::kFlush, "");
+    return true;
+  }
+  name_due_ = false;
   durable_ = written_;
   return true;
 }

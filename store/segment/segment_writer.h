@@ -58,8 +58,8 @@ class SegmentWriter {
     PiecePool& pool;
     TicketSource& tickets;
   };
-  /// A new file, header first; whatever an earlier life left under its name is overwritten. Makes
-  /// the replica's directory. Blocks for two metadata calls.
+  /// A new file, header first; whatever an earlier life left under its name is overwritten. The
+  /// first write creates it and the replica's directory.
   static Result<std::unique_ptr<SegmentWriter>> create(Seams seams, const SegmentHeader& header,
                                                        uint64_t segment_bytes);
   ~SegmentWriter();
@@ -97,8 +97,8 @@ class SegmentWriter {
   /// The header of the segment that follows this one; `term` is that of its first entry.
   SegmentHeader next_header(Term term) const;
 
-  /// Whether the completion was this writer's. kDiskFull: a piece waits for retry(). Other errors:
-  /// the process must stop.
+  /// Whether the completion was this writer's. kDiskFull, or kBusy for lack of a descriptor: a
+  /// piece waits for retry(). Other errors: the process must stop.
   Result<bool> on_done(const DiskDone& done);
   /// Submits again what did not fit on the disk.
   void retry();
@@ -133,6 +133,7 @@ class SegmentWriter {
   void add_entry(const EntryHeader& header, ByteView whole);
   void submit_piece(Piece& piece);
   void submit_flush(DiskOp::Kind kind, const std::string& path);
+  void flush_name();
   void end_loan();
   /// Ends a part of the open piece's own memory.
   void close_part(uint64_t end);
@@ -148,6 +149,7 @@ class SegmentWriter {
   DiskOp::Lane lane_ = DiskOp::Lane::kBackground;
   bool header_due_ = false;  ///< the header page goes with the first piece
   bool name_due_ = false;    ///< the file's name is not durable yet
+  bool is_missing_ = false;  ///< a write could not create the file, and none has succeeded since
 
   std::shared_ptr<Pages> piece_;  ///< being filled
   uint64_t piece_used_ = 0;

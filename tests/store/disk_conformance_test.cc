@@ -267,6 +267,37 @@ TEST_P(DiskConformance, ReadsPagesPastTheCacheUpToTheEnd) {
   EXPECT_EQ(disk_.open("tmp/absent", OpenMode::kReadDirect).error().code, Code::kNotFound);
 }
 
+TEST_P(DiskConformance, OpensAFileWithItsFirstOperation) {
+  DiskOp write;
+  write.lane = DiskOp::Lane::kBackground;
+  write.file = disk_.open_later("tmp/new/a", OpenMode::kWriteBuffered);
+  write.pieces = {Bytes::copy("text")};
+  EXPECT_THAT(disk_.list("tmp").value(), ElementsAre());
+
+  disk_.submit(write);
+
+  EXPECT_EQ(finish(1).at(0).result.value(), 4u);
+  EXPECT_EQ(text("tmp/new/a"), "text");
+}
+
+TEST_P(DiskConformance, ReportsAFailedOpenWithTheOperationAndTriesAgain) {
+  std::vector<uint8_t> into(8);
+  DiskOp read;
+  read.kind = DiskOp::Kind::kRead;
+  read.lane = DiskOp::Lane::kRead;
+  read.file = disk_.open_later("tmp/a", OpenMode::kRead);
+  read.into = into;
+
+  disk_.submit(read);
+  const DiskDone failed = finish(1).at(0);
+  create("tmp/a", "text");
+  disk_.submit(read);
+
+  EXPECT_TRUE(failed.has_failed_to_open);
+  EXPECT_EQ(failed.result.error().code, Code::kNotFound);
+  EXPECT_EQ(finish(1).at(0).result.value(), 4u);
+}
+
 TEST_P(DiskConformance, PollsNothingWhenNothingFinished) {
   std::vector<DiskDone> done;
   disk_.poll(done);

@@ -134,11 +134,36 @@ Result<FileHandle> FakeDisk::open(const std::string& path, OpenMode mode) {
   return handle;
 }
 
+FileHandle FakeDisk::open_later(const std::string& path, OpenMode mode) {
+  const FileHandle handle{next_handle_++};
+  handles_[handle] = {0, mode, path};
+  return handle;
+}
+
+Result<void> FakeDisk::connect(Pending& pending) {
+  const FileHandle handle = pending.op.file;
+  if (pending.file != 0 || handle == FileHandle{}) return {};
+  if (!is_for_reading(pending.mode) && !is_directory(parent_of(pending.path)))
+    TRY(make_directory(parent_of(pending.path)));
+  ASSIGN(const FileHandle now, open(pending.path, pending.mode));
+  const uint64_t file = opened(now).file;
+  for (Pending& other : pending_) {
+    if (other.op.file == handle) other.file = file;
+  }
+  if (handles_.contains(handle)) {
+    handles_[handle].file = file;
+    ++files_.at(file).handles;
+  }
+  close(now);
+  return {};
+}
+
 void FakeDisk::close(FileHandle handle) {
   auto it = handles_.find(handle);
   if (it == handles_.end()) return;
   auto [id, mode, path] = std::move(it->second);
   handles_.erase(it);
+  if (id == 0) return;
   --files_.at(id).handles;
   auto name = names_.find(path);
   if (name == names_.end() || name->second != id) forget_if_unused(id);

@@ -34,6 +34,7 @@ class FakeDisk : public Disk {
 
   // ---- Disk
   Result<FileHandle> open(const std::string& path, OpenMode mode) override;
+  FileHandle open_later(const std::string& path, OpenMode mode) override;
   void close(FileHandle file) override;  ///< a handle from before a crash is ignored
   Result<uint64_t> size(FileHandle file) override;
   Result<uint64_t> read(FileHandle file, uint64_t position, MutableByteView into) override;
@@ -166,7 +167,7 @@ class FakeDisk : public Disk {
     uint64_t handles = 0;
   };
   struct Open {
-    uint64_t file = 0;
+    uint64_t file = 0;  ///< 0: of open_later(), and not open yet
     OpenMode mode = OpenMode::kRead;
     std::string path;
   };
@@ -214,6 +215,8 @@ class FakeDisk : public Disk {
   Result<void> remove_name(const std::string& path);
   std::optional<Result<uint64_t>> run(const Pending& pending);  ///< none: the disk stopped
   void run_in_part(const Pending& pending);
+  /// Opens the file of an operation whose handle is of open_later().
+  Result<void> connect(Pending& pending);
 
   bool complete(size_t pending, std::vector<DiskDone>& done);
   void crash_lane(DiskOp::Lane lane, Dice& dice, bool was_stopped);

@@ -67,10 +67,14 @@ std::optional<Result<uint64_t>> FakeDisk::run(const Pending& pending) {
 
 // False: the disk stopped.
 bool FakeDisk::complete(size_t i, std::vector<DiskDone>& done) {
-  auto result = run(pending_[i]);
+  if (stopped()) return false;
+  const Result<void> connected = connect(pending_[i]);
+  if (stopped()) return false;
+  std::optional<Result<uint64_t>> result;
+  result = connected.ok() ? run(pending_[i]) : connected.error();
   if (!result) return false;
   uint64_t file = pending_[i].file;
-  done.push_back({pending_[i].op.ticket, std::move(*result)});
+  done.push_back({pending_[i].op.ticket, std::move(*result), 0, !connected.ok()});
   pending_.erase(pending_.begin() + static_cast<ptrdiff_t>(i));
   forget_if_unused(file);
   return true;

@@ -4,7 +4,7 @@
 namespace strandlog::store {
 
 void FakeDisk::run_in_part(const Pending& pending) {
-  if (pending.op.kind != DiskOp::Kind::kWrite) return;
+  if (pending.op.kind != DiskOp::Kind::kWrite || pending.file == 0) return;
   uint64_t position = pending.op.position;
   for (const Bytes& piece : pending.op.pieces) {
     apply_write(files_.at(pending.file), position, piece);
@@ -13,14 +13,14 @@ void FakeDisk::run_in_part(const Pending& pending) {
 }
 
 void FakeDisk::crash_lane(DiskOp::Lane lane, Dice& dice, bool was_stopped) {
-  std::vector<const Pending*> queue;
-  for (const Pending& pending : pending_) {
+  std::vector<Pending*> queue;
+  for (Pending& pending : pending_) {
     if (pending.op.lane == lane) queue.push_back(&pending);
   }
   if (queue.empty()) return;
   uint64_t whole = was_stopped ? 0 : dice.below(queue.size() + 1);
   for (uint64_t i = 0; i < whole; ++i) {
-    if (queue[i]->op.kind != DiskOp::Kind::kRead) run(*queue[i]);
+    if (queue[i]->op.kind != DiskOp::Kind::kRead && connect(*queue[i]).ok()) run(*queue[i]);
   }
   if (whole < queue.size()) run_in_part(*queue[whole]);
 }

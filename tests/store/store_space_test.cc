@@ -1,6 +1,7 @@
 // Store: a disk that fills up, and one that is given room again.
 #include <gtest/gtest.h>
 
+#include "store/format/segment_format.h"
 #include "tests/store/small_disk.h"
 
 namespace strandlog::store {
@@ -242,6 +243,29 @@ TEST(StoreReading, AnAnswerIsFewPiecesHoweverTheEntriesLie) {
   EXPECT_EQ(result.last, Index{1500});
   EXPECT_LE(result.pieces.size(), kMaxReadPieces);
   EXPECT_EQ(read_all(tested.store(), tested.store().replicas().at(Uid{1}))->size(), result.bytes);
+}
+
+TEST_F(SmallDisk, ASegmentThatIsCreatedLateIsDurableWithItsName) {
+  disk_.said_to_be_free = FakeDisk::kAmple;  // a store that is short of space renews no journal
+  disk_.no_descriptors = true;
+  for (int i = 0; i < 14; ++i) {
+    tested_.append(1, Term{1}, 10'000);
+    round();
+  }
+  for (int i = 0; i < 200; ++i) tested_.poll();
+  EXPECT_FALSE(disk_.exists(segment_file_path(Uid{1}, {Index{1}, Term{1}})));
+
+  disk_.no_descriptors = false;
+  tested_.store().renew_journal();
+  for (int i = 0; i < 400; ++i) tested_.poll();
+
+  EXPECT_FALSE(tested_.failed);
+  EXPECT_GE(tested_.store().figures().checkpoints, 2u);
+  FakeDisk cut = disk_;
+  cut.lose_unflushed();
+  ModelledStore again(cut, small());
+  ASSERT_TRUE(again.open(2).ok());
+  EXPECT_TRUE(model_of(again.store()) == tested_.model);
 }
 
 }  // namespace

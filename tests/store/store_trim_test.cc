@@ -71,7 +71,7 @@ class StoreTrim : public testing::Test {
   uint64_t starts_ = 10;
 };
 
-TEST(SegmentFiler, AFileThatNeverGotAnEntryIsLeftToTheReaper) {
+TEST(SegmentFiler, ASegmentThatNeverGotAnEntryLeavesNoFile) {
   FakeDisk disk;
   ASSERT_TRUE(disk.make_directory(kSegmentsDirectory).ok());
   const RoundBuffer buffer(4096);
@@ -86,8 +86,8 @@ TEST(SegmentFiler, AFileThatNeverGotAnEntryIsLeftToTheReaper) {
 
   filer.end_segment(log);
 
-  EXPECT_EQ(disk.list(segment_directory(state.spec.uid)).value().size(), 1U);
-  EXPECT_TRUE(log.may_have_strays);
+  EXPECT_EQ(disk.pending_count(), 0U);
+  EXPECT_EQ(disk.list(kSegmentsDirectory).value().size(), 0U);
 }
 
 TEST_F(StoreTrim, WhatIsBelowTheStartIsRefusedAndTheStartIsKnown) {
