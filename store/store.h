@@ -47,6 +47,11 @@ struct StoreOptions {
   /// Appends get kBusy while memory holds this much more than `tail_cache_bytes`.
   uint64_t cache_overflow_bytes = 64u << 20;
   uint64_t read_bytes = 256u << 20;  ///< being read from segments; from here on reads get kBusy
+  /// Memory for the short tails of all logs, beside the cache.
+  uint64_t short_tails_bytes = 32u << 20;
+
+  /// Fewer bytes than this are not worth a segment write, which is padded to whole pages.
+  uint64_t short_tail_limit() const { return std::min<uint64_t>(16u << 10, segment_bytes / 4); }
 };
 
 enum class Life : uint8_t {

@@ -18,6 +18,7 @@ void apply_memory_budget(uint64_t budget, BrokerConfig& config) {
   lower(store.tail_cache_bytes, 4);
   lower(store.cache_overflow_bytes, 4);
   lower(store.read_bytes, 2);
+  lower(store.short_tails_bytes, 1);
   lower(config.max_deferred_bytes, 2,
         2 * kLargestMessageBytes);  // twice: for live appends and for catch-up
   lower(config.max_fetch_bytes, 2, 3 * kLargestMessageBytes);

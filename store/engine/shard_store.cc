@@ -456,7 +456,7 @@ Store::Figures ShardStore::figures() const {
   Figures figures = figures_;
   figures.direct_threshold = direct_threshold();
   figures.journal_bytes = journal_.bytes();
-  figures.tail_cache_bytes = table_.buffer.bytes();
+  figures.tail_cache_bytes = table_.buffer.bytes() + table_.buffer.tail_bytes();
   figures.free_bytes = available_bytes();
   auto room = room_for(kLargeAppend);
   figures.disk_full = !room.ok() && room.error().code == Code::kDiskFull ? 1 : 0;

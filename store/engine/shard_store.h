@@ -169,6 +169,8 @@ class ShardStore final : public Store {
   void file_ready();
   void evict();
   bool may_drop_oldest();
+  void keep_short_tail(ReplicaLog& log);
+  void release_written_tail(Uid uid);
   void move_start(ReplicaLog& log, const LogStart& start);
   bool image_is_due() const;
   bool images_are_wanted() const;

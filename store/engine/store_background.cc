@@ -64,7 +64,10 @@ void ShardStore::on_disk_done(const DiskDone& done) {
   if ((done.ticket & SegmentFiler::kTicket) != 0) {
     const auto uids = filer_.on_done(done);
     if (!uids.ok()) return fail(uids.error());
-    for (const Uid uid : *uids) checkpoint_.on_filed(uid, filer_);
+    for (const Uid uid : *uids) {
+      checkpoint_.on_filed(uid, filer_);
+      release_written_tail(uid);
+    }
   } else if ((done.ticket & SegmentReads::kTicket) != 0) {
     auto finished = reads_.on_done(done);
     if (!finished) return;
@@ -127,13 +130,35 @@ void ShardStore::file_ready() {
   }
 }
 
+// Its entries in the oldest chunk move to the log's own memory, instead of to a padded segment.
+void ShardStore::keep_short_tail(ReplicaLog& log) {
+  const uint64_t bytes = log.unfiled_bytes();
+  if (bytes == 0 || bytes >= options_.short_tail_limit() ||
+      table_.buffer.tail_bytes() + bytes > options_.short_tails_bytes)
+    return;
+  const Uid uid = log.state().spec.uid;
+  if (held_after(uid) || filer_.written_to(log) < log.filed_to()) return;
+  if (log.last_in_chunk(table_.buffer.oldest()) > log.filed_to())
+    log.keep_tail(log.filed_to(), table_.buffer.oldest(), table_.buffer);
+}
+
+void ShardStore::release_written_tail(Uid uid) {
+  ReplicaLog* log = table_.find(uid);
+  if (log == nullptr || !log->has_own_memory()) return;
+  const Index written = filer_.written_to(*log);
+  log->keep_tail(std::min(written, held_after(uid).value_or(written)), EntryRef::kOwnMemory,
+                 table_.buffer);
+}
+
 // Memory is let go by whole chunks, oldest first, once every entry in them can be read elsewhere.
 // Each user of a chunk is asked for its entries once, and checked until it has written them.
 bool ShardStore::may_drop_oldest() {
   const std::vector<Uid>& users = table_.buffer.users_of_oldest();
   const auto holds = [this](Uid uid) {
-    const ReplicaLog* log = table_.find(uid);
-    if (log == nullptr || !log->in_service()) return false;  // null: dead and forgotten
+    ReplicaLog* log = table_.find(uid);
+    if (log == nullptr) return false;  // dead and forgotten
+    keep_short_tail(*log);
+    if (!log->in_service()) return false;
     const auto last = log->last_in_chunk(table_.buffer.oldest());
     if (last && held_after(uid).value_or(*last) < *last) return true;  // the journal may need them
     if (!last || filer_.written_to(*log) >= *last) return false;

@@ -13,7 +13,7 @@ void ShardStore::read_from_memory(const ReplicaLog& log, Index first, Index last
   const EntryRef* begin = nullptr;
   uint64_t piece = 0;
   auto close = [&] {
-    if (begin) result.pieces.push_back(table_.buffer.slice(begin->chunk, begin->data, piece));
+    if (begin) result.pieces.push_back(log.slice(*begin, piece, table_.buffer));
   };
   for (Index at = first; at <= last; at = at.plus(1)) {
     const EntryRef& entry = log.entry(at);

@@ -25,7 +25,8 @@ bool ShardStore::full() const {
 // when all of its entries are written, so at the cache's limit appends would stop for long. This
 // limit moves with every write. Chunks that are partly written take as much memory again.
 bool ShardStore::outruns_segments() const {
-  const uint64_t limit = (options_.tail_cache_bytes + options_.cache_overflow_bytes) / 16 * 7;
+  const uint64_t limit = (options_.tail_cache_bytes + options_.cache_overflow_bytes) / 16 * 7 +
+                         table_.buffer.tail_bytes();
   return disk_.lanes()[static_cast<size_t>(DiskOp::Lane::kBackground)].open > 0 &&
          filer_.unwritten_bytes() > 0 && unsegmented_bytes() > limit &&
          unsegmented_bytes() - settled_bytes() > limit;

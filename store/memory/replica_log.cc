@@ -26,6 +26,7 @@ void ReplicaLog::restore(ImageReplica image) {
   segments_ = std::move(image.segments);
   filed_to_ = state_.last;
   entries_.clear();
+  own_memory_ = {};
   unfiled_bytes_ = 0;
   beyond.reset();
   forget_cut();
@@ -102,6 +103,7 @@ void ReplicaLog::add_filed(const EntryHeader& header, ByteView body) {
 
 void ReplicaLog::forget_memory() {
   entries_.clear();
+  own_memory_ = {};
   unfiled_bytes_ = 0;
   filed_to_ = state_.last;
 }
@@ -177,6 +179,7 @@ void ReplicaLog::cut_to(const LogPoint& point) {
     entries_.pop_back();
     state_.last = state_.last.previous();
   }
+  release_own_memory();
   state_.last = point.index;
   filed_to_ = std::min(filed_to_, point.index);
   state_.next_offset = point.next_offset;
@@ -205,6 +208,7 @@ void ReplicaLog::trim(const LogStart& start) {
     if (memory_begin() > filed_to_) unfiled_bytes_ -= entries_.front().bytes;
     entries_.pop_front();
   }
+  release_own_memory();
   filed_to_ = std::max(filed_to_, start.index);
   while (!segments_.empty() && segments_.front().end.index <= start.index) {
     segments_.erase(segments_.begin());
@@ -239,6 +243,7 @@ void ReplicaLog::trim(const LogStart& start) {
 
 void ReplicaLog::clear() {
   entries_.clear();
+  own_memory_ = {};
   state_.configurations.clear();
   segments_.clear();
   filed_to_ = {};
@@ -331,14 +336,49 @@ void ReplicaLog::mark_filed(uint64_t end_position) {
 }
 
 std::optional<Index> ReplicaLog::last_in_chunk(uint64_t chunk) const {
-  if (entries_.empty() || entries_.front().chunk != chunk) return std::nullopt;
+  if (entries_.empty() || entries_.front().chunk > chunk) return std::nullopt;
   auto after = std::partition_point(entries_.begin(), entries_.end(),
-                                    [&](const EntryRef& e) { return e.chunk == chunk; });
+                                    [&](const EntryRef& e) { return e.chunk <= chunk; });
+  if (std::prev(after)->chunk != chunk) return std::nullopt;
   return memory_begin().plus(static_cast<uint64_t>(after - entries_.begin()) - 1);
 }
 
 void ReplicaLog::forget_chunk(uint64_t chunk) {
-  while (!entries_.empty() && entries_.front().chunk == chunk) entries_.pop_front();
+  if (!last_in_chunk(chunk)) return;
+  while (!entries_.empty() && entries_.front().chunk <= chunk) entries_.pop_front();
+  release_own_memory();
+}
+
+std::vector<uint8_t> ReplicaLog::copy_of(Index first, Index last) const {
+  size_t bytes = 0;
+  for (Index at = first; at <= last; at = at.plus(1)) bytes += entry(at).bytes;
+  std::vector<uint8_t> run;
+  run.reserve(bytes);
+  for (Index at = first; at <= last; at = at.plus(1))
+    run.insert(run.end(), entry(at).data, entry(at).data + entry(at).bytes);
+  return run;
+}
+
+void ReplicaLog::keep_tail(Index written, uint64_t chunk, RoundBuffer& buffer) {
+  const std::optional<Index> last = last_in_chunk(chunk);
+  if (!last || (chunk == EntryRef::kOwnMemory && written < memory_begin())) return;
+  while (memory_begin() <= std::min(written, *last)) entries_.pop_front();
+  if (memory_begin() > *last) return release_own_memory();
+  own_memory_ = buffer.keep_tail(copy_of(memory_begin(), *last));
+  const uint8_t* at = own_memory_.data();
+  for (size_t i = 0; i <= last->value - memory_begin().value; ++i) {
+    entries_[i].data = std::exchange(at, at + entries_[i].bytes);
+    entries_[i].chunk = EntryRef::kOwnMemory;
+  }
+}
+
+Bytes ReplicaLog::slice(const EntryRef& first, uint64_t bytes, const RoundBuffer& buffer) const {
+  if (first.chunk != EntryRef::kOwnMemory) return buffer.slice(first.chunk, first.data, bytes);
+  return {own_memory_.owner(), ByteView(first.data, bytes)};
+}
+
+void ReplicaLog::release_own_memory() {
+  if (entries_.empty() || entries_.front().chunk != EntryRef::kOwnMemory) own_memory_ = {};
 }
 
 }  // namespace strandlog::store

@@ -12,8 +12,9 @@
 
 namespace strandlog::store {
 
-/// An entry in a chunk of the round buffer.
+/// An entry in a chunk of the round buffer, or in its log's own memory.
 struct EntryRef {
+  static constexpr uint64_t kOwnMemory = 0;  ///< as `chunk`; such entries precede all others
   const uint8_t* data = nullptr;
   uint64_t chunk = 0;
   Offset base;
@@ -119,8 +120,16 @@ class ReplicaLog {
   // ---- letting go of memory
   /// The last entry in chunk `chunk`, the oldest that has any; none when the log has none there.
   std::optional<Index> last_in_chunk(uint64_t chunk) const;
-  /// Forgets the oldest entries while they lie in `chunk`. Only filed ones.
+  /// Forgets the entries up to the last one in `chunk`. Only filed ones.
   void forget_chunk(uint64_t chunk);
+  /// A copy of the entries from `first` to `last`, which are in memory.
+  std::vector<uint8_t> copy_of(Index first, Index last) const;
+  /// Moves the entries after `written` that lie in chunks up to `chunk` to the log's own memory,
+  /// and forgets those before them.
+  void keep_tail(Index written, uint64_t chunk, RoundBuffer& buffer);
+  /// The entries from `first` on, which share one piece of memory.
+  Bytes slice(const EntryRef& first, uint64_t bytes, const RoundBuffer& buffer) const;
+  bool has_own_memory() const { return !own_memory_.empty(); }
 
   // ---- bookkeeping of the store
   uint64_t segment_limit = UINT64_MAX;    ///< a segment that has reached it is ended
@@ -141,9 +150,11 @@ class ReplicaLog {
   void advance(const EntryHeader& header, ByteView body);
   void forget_configuration();
   void forget_cut();
+  void release_own_memory();
 
   ReplicaState& state_;
   VectorQueue<EntryRef> entries_;
+  Bytes own_memory_;
   std::vector<SegmentRange> segments_;  ///< ended ones; the one being filled is its writer's
   Index filed_to_;
   uint64_t unfiled_bytes_ = 0;

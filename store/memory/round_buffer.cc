@@ -102,6 +102,22 @@ Bytes RoundBuffer::slice(uint64_t chunk, const uint8_t* data, uint64_t bytes) co
   return Bytes(chunks_[chunk - first_].memory, ByteView(data, bytes));
 }
 
+Bytes RoundBuffer::keep_tail(std::vector<uint8_t> entries) {
+  struct Tail {
+    Tail(std::vector<uint8_t> all, std::shared_ptr<std::atomic<uint64_t>> sum)
+        : entries(std::move(all)), total(std::move(sum)) {
+      *total += entries.size();
+    }
+    ~Tail() { *total -= entries.size(); }
+    Tail(const Tail&) = delete;
+    Tail& operator=(const Tail&) = delete;
+    std::vector<uint8_t> entries;
+    std::shared_ptr<std::atomic<uint64_t>> total;
+  };
+  const auto tail = std::make_shared<const Tail>(std::move(entries), tail_bytes_);
+  return {tail, tail->entries};
+}
+
 void RoundBuffer::drop_oldest() {
   CHECK(chunks_.size() > 1);
   bytes_ -= chunks_.front().memory->size();

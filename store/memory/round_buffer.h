@@ -1,6 +1,7 @@
 // RoundBuffer: the memory that entries are copied into once; rounds and readers use slices of it.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <memory>
 #include <mutex>
@@ -67,8 +68,13 @@ class RoundBuffer {
   const std::vector<Uid>& users_of_oldest() const { return chunks_.front().users; }
   /// Forgets it; its memory lives on while slices of it do. Never the newest one.
   void drop_oldest();
-  /// Of all chunks not dropped.
-  uint64_t bytes() const { return bytes_; }
+  /// Of all chunks not dropped, and of the short tails.
+  uint64_t bytes() const { return bytes_ + tail_bytes(); }
+
+  // ---- short tails, which outlive their chunks
+  /// Counts in tail_bytes() while a slice of it lives.
+  Bytes keep_tail(std::vector<uint8_t> entries);
+  uint64_t tail_bytes() const { return *tail_bytes_; }
 
  private:
   struct Chunk {
@@ -84,6 +90,7 @@ class RoundBuffer {
   std::shared_ptr<ChunkPool> pool_;
   std::deque<Chunk> chunks_;
   std::shared_ptr<ChunkPool> copies_;
+  std::shared_ptr<std::atomic<uint64_t>> tail_bytes_ = std::make_shared<std::atomic<uint64_t>>(0);
   uint64_t first_ = 1;  ///< number of chunks_.front()
   uint64_t bytes_ = 0;
   uint64_t used_ = 0;         ///< of the newest chunk

@@ -79,8 +79,7 @@ void SegmentFiler::lend_long_run(SegmentWriter& writer, const ReplicaLog& log, I
     if (entry.chunk != first.chunk || entry.data != first.data + bytes) break;
     bytes += entry.bytes;
   }
-  if (bytes >= RoundBuffer::kAlignedFrom)
-    writer.lend(buffer_.slice(first.chunk, first.data, bytes));
+  if (bytes >= RoundBuffer::kAlignedFrom) writer.lend(log.slice(first, bytes, buffer_));
 }
 
 Result<bool> SegmentFiler::file_on(DiskOp::Lane lane, ReplicaLog& log, Index upto) {

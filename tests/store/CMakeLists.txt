@@ -35,6 +35,7 @@ strandlog_test(store_test
     store_space_start_test.cc
     store_settled_test.cc
     store_space_test.cc
+    store_tails_test.cc
     store_test.cc
     store_trim_test.cc
     journal_format_test.cc
