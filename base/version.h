@@ -75,7 +75,9 @@ constexpr uint32_t kLevelRepairs = 20;
 constexpr uint32_t kLevelLinkOwners = 21;
 /// The state of a queue has a schedule in place of parked spans, and delays that workers chose.
 constexpr uint32_t kLevelJobIndexes = 22;
-constexpr uint32_t kSupportedFeatureLevel = 22;
+/// Checkpoints carry the entries of a log that are too few for a segment write.
+constexpr uint32_t kLevelShortTails = 23;
+constexpr uint32_t kSupportedFeatureLevel = 23;
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

@@ -23,6 +23,7 @@ strandlog_library(store
     engine/store_rounds.cc
     engine/store_settled.cc
     engine/store_trim.cc
+    engine/tail_plan.cc
     format/boots.cc
     format/journal_format.cc
     format/segment_format.cc

@@ -302,6 +302,9 @@ class Store {
   /// From now on the store writes large appends once, to their segment. A build below
   /// kLevelDirectWrites must not open the store afterwards.
   virtual void enable_direct_writes() = 0;
+  /// From now on checkpoints carry short tails. A build below kLevelShortTails must not open the
+  /// store afterwards.
+  virtual void enable_short_tails() = 0;
   /// True if `uid` may be that of a dead replica, remembered or not: it must not be made.
   virtual bool may_have_died(Uid uid) const = 0;
   /// Ends the replica's segments at this size, if it is below `segment_bytes`. Not stored.

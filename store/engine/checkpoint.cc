@@ -9,10 +9,12 @@
 
 namespace strandlog::store {
 
-void Checkpoint::begin(RoundNumber shows, ReplicaTable& table, SegmentFiler& filer) {
+void Checkpoint::begin(RoundNumber shows, TailPlan tails, ReplicaTable& table,
+                       SegmentFiler& filer) {
   CHECK(phase_ == Phase::kIdle);
   phase_ = Phase::kFiling;
   shows_ = shows;
+  tails_ = tails;
   notes_ = table.notes;
   ++number_;
   next_ = Uid{};
@@ -32,8 +34,10 @@ void Checkpoint::scan(ReplicaTable& table, SegmentFiler& filer) {
 void Checkpoint::take(ReplicaLog& log, SegmentFiler& filer) {
   log.checkpoint = number_;
   const Uid uid = log.state().spec.uid;
-  if (log.in_service() && log.filed_to() < log.state().last) {
-    parts_[uid].last = log.state().last;
+  Part& part = parts_[uid];
+  part.last = log.state().last;
+  part.filed = tails_.take(log, part.last);
+  if (log.in_service() && log.filed_to() < part.filed) {
     to_file_[uid].state = log.state();
     filing_order_.emplace(log.entry(log.filed_to().plus(1)).chunk, uid);
   } else {
@@ -41,12 +45,17 @@ void Checkpoint::take(ReplicaLog& log, SegmentFiler& filer) {
   }
 }
 
-// Everything the image shows of this log has been handed over just now, and nothing more: the
-// ranges end where the image's log ends.
+// Everything the image shows of this log, but for its tail, has been handed over just now, and
+// nothing more: the ranges end where the tail begins.
 void Checkpoint::capture(ImageReplica part, const ReplicaLog& log, const SegmentFiler& filer) {
   const Uid uid = log.state().spec.uid;
   part.segments = filer.ranges(log);
-  if (!filer.durable_through(uid, part.state.last)) {
+  Part& kept = parts_.at(uid);
+  const Index first = kept.filed.plus(1);
+  const bool has_tail = kept.filed == log.filed_to() && log.in_memory(first);
+  kept.tail = has_tail ? log.copy_of(first, part.state.last) : std::vector<uint8_t>();
+  kept.last_term = part.state.end().term;
+  if (!filer.durable_through(uid, kept.filed)) {
     to_flush_.insert(uid);
     unflushed_.insert(uid);
   }
@@ -54,11 +63,12 @@ void Checkpoint::capture(ImageReplica part, const ReplicaLog& log, const Segment
 }
 
 void Checkpoint::keep(const ImageReplica& part) {
-  const bool whole = part.segments.empty() ? part.state.last == part.state.start.index
-                                           : part.segments.back().end.index == part.state.last;
+  Part& kept = parts_.at(part.state.spec.uid);
+  kept.last = part.state.last;
+  const bool whole = end_of_segments(part.state.start, part.segments).index ==
+                     (kept.tail.empty() ? kept.last : kept.filed);
   CHECK(whole || part.state.fault);  // the journal before this image will be gone
-  Part& kept = parts_[part.state.spec.uid];
-  kept = {part.state.last, encode_image_replica(part)};
+  kept.encoded = encode_image_replica(part);
   kept.encoded.shrink_to_fit();
 }
 
@@ -77,7 +87,7 @@ Result<void> Checkpoint::advance(ReplicaTable& table, SegmentFiler& filer) {
     ImageReplica& part = to_file_.at(uid);
     ReplicaLog& log = *table.find(uid);
     if (log.in_service()) {
-      ASSIGN(const bool is_filed, filer.file(log, part.state.last));
+      ASSIGN(const bool is_filed, filer.file(log, parts_.at(uid).filed));
       if (!is_filed) return {};
     } else {
       part.state.fault = log.state().fault;
@@ -107,7 +117,10 @@ void Checkpoint::on_cut(const ReplicaLog& log, const SegmentFiler& filer) {
   const ReplicaState& now = log.state();
   const Uid uid = now.spec.uid;
   if (last_of(uid) <= now.last) return;
-  const bool is_unfiled = to_file_.contains(uid) && log.filed_to() < now.last;
+  // What was written since the tail was taken is no longer part of it.
+  Index& filed = parts_.at(uid).filed;
+  filed = std::clamp(filed, log.filed_to(), now.last);
+  const bool is_unfiled = log.filed_to() < filed;
   ImageReplica part = reopen(uid);
   part.state.last = now.last;
   part.state.next_offset = now.next_offset;
@@ -138,6 +151,7 @@ void Checkpoint::on_dead(Uid uid) {
   ImageReplica part = reopen(uid);
   ReplicaState& s = part.state;
   part.segments.clear();
+  parts_.at(uid).tail.clear();
   s.last = s.start.index;
   s.next_offset = s.start.offset;
   s.chain = s.start.chain;
@@ -150,7 +164,7 @@ void Checkpoint::on_dead(Uid uid) {
 }
 
 void Checkpoint::on_filed(Uid uid, const SegmentFiler& filer) {
-  if (!to_flush_.contains(uid) || !filer.durable_through(uid, last_of(uid))) return;
+  if (!to_flush_.contains(uid) || !filer.durable_through(uid, parts_.at(uid).filed)) return;
   to_flush_.erase(uid);
   unflushed_.erase(uid);
   finish_if_done();
@@ -169,7 +183,7 @@ Checkpoint::Image Checkpoint::image() const {
     Item item{.kind = kind, .uid = uid};
     item.position = static_cast<uint32_t>(image.bytes);
     item.bytes = static_cast<uint32_t>(payload.size());
-    item.crc = crc32c(payload);
+    item.crc = holds_entries(kind) ? crc_of_headers(payload, false).value() : crc32c(payload);
     image.items.push_back(item);
     image.bytes += payload.size();
     payloads.push_back(payload);
@@ -178,7 +192,15 @@ Checkpoint::Image Checkpoint::image() const {
   begin.first = Index{shows_.value};
   begin.last = Index{parts_.size() + notes_.size()};
   image.items.push_back(begin);
-  for (const auto& [uid, part] : parts_) add(ItemKind::kImageReplica, uid, part.encoded);
+  for (const auto& [uid, part] : parts_) {
+    add(ItemKind::kImageReplica, uid, part.encoded);
+    if (part.tail.empty()) continue;
+    mark<"store: a checkpoint carries a short tail">();
+    add(ItemKind::kImageTail, uid, part.tail);
+    image.items.back().first = part.filed.plus(1);
+    image.items.back().last = part.last;
+    image.items.back().term = part.last_term;
+  }
   std::vector<std::vector<uint8_t>> notes;
   for (const auto& [name, value] : notes_) {
     add(ItemKind::kImageNote, Uid{}, notes.emplace_back(encode_note(name, value)));
@@ -196,7 +218,8 @@ Checkpoint::Image Checkpoint::image() const {
 
 void Checkpoint::end() {
   image_bytes_ = 0;
-  for (const auto& [uid, part] : parts_) image_bytes_ += kItemBytes + part.encoded.size();
+  for (const auto& [uid, part] : parts_)
+    image_bytes_ += kItemBytes + part.encoded.size() + part.tail.size();
   parts_.clear();
   filing_order_.clear();
   notes_.clear();

@@ -1,5 +1,5 @@
 // Checkpoint: freezes the state shown by a round, sees its entries into segments, and makes the
-// base image of it, so that the journal before that round may be used again.
+// base image of it and of the short tails, so that the journal before that round may be used again.
 #pragma once
 
 #include <map>
@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "store/engine/tail_plan.h"
 #include "store/journal/journal.h"
 #include "store/segment/segment_filer.h"
 
@@ -22,7 +23,7 @@ class Checkpoint {
   RoundNumber shows() const { return shows_; }
 
   /// Freezes the table, which holds what rounds up to `shows` did and nothing later.
-  void begin(RoundNumber shows, ReplicaTable& table, SegmentFiler& filer);
+  void begin(RoundNumber shows, TailPlan tails, ReplicaTable& table, SegmentFiler& filer);
   /// Call it before each change of a log.
   void preserve(ReplicaLog& log, SegmentFiler& filer) {
     if (phase_ == Phase::kFiling && log.checkpoint != number_) take(log, filer);
@@ -65,7 +66,10 @@ class Checkpoint {
  private:
   struct Part {
     Index last;
+    Index filed;                   ///< the later entries are the tail
     std::vector<uint8_t> encoded;  ///< empty while the replica is in to_file_
+    std::vector<uint8_t> tail;
+    Term last_term;
   };
 
   void scan(ReplicaTable& table, SegmentFiler& filer);
@@ -85,6 +89,7 @@ class Checkpoint {
   uint64_t image_bytes_ = 0;
   Phase phase_ = Phase::kIdle;
   RoundNumber shows_;
+  TailPlan tails_;
   std::map<Uid, Part> parts_;
   std::map<std::string, Bytes> notes_;
   std::map<Uid, ImageReplica> to_file_;  ///< entries are not all handed over

@@ -65,7 +65,7 @@ void Inspector::find_damage(const std::string& file, const ScannedRound& round, 
   std::string where = "group commit " + std::to_string(round.fixed.number.value) + ": ";
   Index index = item.first;
   const ReplicaLog* log = table_.find(item.uid);
-  if (item.kind == ItemKind::kEntries && log && !payload.empty()) {
+  if (holds_entries(item.kind) && log && !payload.empty()) {
     for (ByteView rest = payload; !rest.empty(); index = index.plus(1)) {
       auto entry = decode_entry(rest, log->state().spec.group);
       if (!entry.ok()) {

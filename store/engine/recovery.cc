@@ -34,7 +34,8 @@ class Recovery {
   Result<void> find_images();
   Result<void> choose_start();
   Result<void> load_image(const Image& image);
-  void load_image_replica(const Item& item, const RoundFixed& fixed, ByteView bytes);
+  void load_image_replica(const Item& item, const Item* tail, const RoundFixed& fixed,
+                          ByteView bytes);
   Result<void> redo_from(RoundNumber shown);
   Result<std::vector<RepeatedItem>> told_after(size_t link);
   Result<void> hand_over();
@@ -129,7 +130,8 @@ Result<void> Recovery::find_images() {
   return {};
 }
 
-void Recovery::load_image_replica(const Item& item, const RoundFixed& fixed, ByteView bytes) {
+void Recovery::load_image_replica(const Item& item, const Item* tail, const RoundFixed& fixed,
+                                  ByteView bytes) {
   Result<ImageReplica> part = Error{Code::kCorruption, "its part of the checkpoint is corrupt"};
   if (item_is_whole(item, fixed, bytes))
     part = decode_image_replica(item_payload(item, fixed, bytes));
@@ -139,14 +141,20 @@ void Recovery::load_image_replica(const Item& item, const RoundFixed& fixed, Byt
     return;
   }
   ReplicaLog& log = table_.add(part->state.spec);
-  log.restore(std::move(*part));
+  log.restore(std::move(*part), tail != nullptr);
+  if (tail != nullptr)
+    redo_.load_tail(log, item_payload(*tail, fixed, bytes), item_is_whole(*tail, fixed, bytes));
 }
 
 Result<void> Recovery::load_image(const Image& image) {
   ASSIGN(Loaded loaded, load(*scan_.chain[image.link].found));
-  for (const Item& item : loaded.head.items) {
+  const std::vector<Item>& items = loaded.head.items;
+  for (size_t i = 0; i < items.size(); ++i) {
+    const Item& item = items[i];
     if (item.kind == ItemKind::kImageReplica) {
-      load_image_replica(item, loaded.head.fixed, loaded.bytes);
+      const bool has_tail = i + 1 < items.size() && items[i + 1].kind == ItemKind::kImageTail &&
+                            items[i + 1].uid == item.uid;
+      load_image_replica(item, has_tail ? &items[i + 1] : nullptr, loaded.head.fixed, loaded.bytes);
     } else if (item.kind == ItemKind::kImageNote) {
       if (!item_is_whole(item, loaded.head.fixed, loaded.bytes)) {
         return untrusted("the checkpoint's store metadata is corrupt");

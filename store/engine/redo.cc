@@ -20,11 +20,6 @@ std::string item_name(const Item& item) {
   return "item of kind " + std::to_string(static_cast<unsigned>(item.kind));
 }
 
-constexpr bool belongs_to_image(ItemKind kind) {
-  return kind == ItemKind::kImageBegin || kind == ItemKind::kImageReplica ||
-         kind == ItemKind::kImageNote;
-}
-
 constexpr uint32_t bit_of(ItemKind kind) { return 1u << static_cast<unsigned>(kind); }
 
 // Whether a replica can go on without what a round did to it. A trim is carried out again; a
@@ -38,6 +33,19 @@ constexpr bool others_know(const RepeatedItem& item) {
 }
 
 }  // namespace
+
+void Redo::load_tail(ReplicaLog& log, ByteView run, bool is_whole) {
+  ReplicaState& state = log.state();
+  const LogEnd end = state.end();
+  const size_t used = log.restore_tail(run, table_.buffer);
+  if (state.last == end.last) return;
+  if (is_whole)
+    return table_.set_fault(state.spec.uid, "checkpoint: its tail does not fit the log");
+  mark<"store: a corrupt tail cuts its log">();
+  state.had = std::max(state.had, end);
+  log.beyond = end.last;
+  keep_remnants(log, run.subspan(used));
+}
 
 Result<void> Redo::apply(const RoundHead& head, ByteView bytes) {
   for (const Item& item : head.items) {
@@ -98,6 +106,7 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
     case ItemKind::kImageBegin:
     case ItemKind::kImageReplica:
     case ItemKind::kImageNote:
+    case ItemKind::kImageTail:
       return {};
     case ItemKind::kNote:
     case ItemKind::kReminder: {
@@ -164,6 +173,7 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
     case ItemKind::kImageBegin:
     case ItemKind::kImageReplica:
     case ItemKind::kImageNote:
+    case ItemKind::kImageTail:
     case ItemKind::kSeal:
       break;
   }

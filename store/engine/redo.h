@@ -13,6 +13,8 @@ class Redo {
  public:
   Redo(ReplicaTable& table, Disk& disk) : table_(table), disk_(disk) {}
 
+  /// Completes a log from a base image. Damage costs what it would in an item of entries.
+  void load_tail(ReplicaLog& log, ByteView run, bool is_whole);
   /// Applies one round, whole in `bytes`. A damaged item costs its replica what others have, or
   /// puts it out of service; an error means that the store cannot go on: an item of the whole store
   /// is damaged or unknown.

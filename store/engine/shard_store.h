@@ -37,6 +37,7 @@ class ShardStore final : public Store {
   void set_life(Uid uid, Life life) override;
   void forget_dead_replicas() override { reaper_.forget_dead_replicas(); }
   void enable_direct_writes() override { writes_directly_ = true; }
+  void enable_short_tails() override { carries_tails_ = true; }
   bool may_have_died(Uid uid) const override { return reaper_.may_have_died(uid); }
   void limit_segments(Uid uid, uint64_t bytes) override;
   void limit_segment_age(Uid uid, std::optional<int64_t> ms) override;
@@ -211,6 +212,7 @@ class ShardStore final : public Store {
   SegmentFiler filer_;
   DirectWrites direct_{filer_};
   bool writes_directly_ = false;
+  bool carries_tails_ = false;
   SegmentReads reads_;
   SegmentHeaders segment_headers_;
   Checkpoint checkpoint_{options_, disk_};

@@ -277,7 +277,9 @@ void ShardStore::begin_checkpoint() {
   reaper_.on_checkpoint();
   bound_producers();
   for (auto& [uid, settled] : settled_) settled.is_awaited = true;
-  checkpoint_.begin(last_round(), table_, filer_);
+  const TailPlan tails =
+      carries_tails_ ? TailPlan(table_, options_, journal_.capacity_of_file()) : TailPlan();
+  checkpoint_.begin(last_round(), tails, table_, filer_);
 }
 
 RoundContent ShardStore::with_image(RoundContent content) const {

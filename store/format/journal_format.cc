@@ -331,10 +331,7 @@ Result<RoundHead> decode_round_head(ByteView round, const JournalFileHeader& fil
 std::vector<RepeatedItem> repeat_of(const std::vector<Item>& items) {
   std::map<Uid, RepeatedItem> merged;
   for (const Item& item : items) {
-    if (item.kind == ItemKind::kSeal || item.kind == ItemKind::kImageBegin ||
-        item.kind == ItemKind::kImageReplica || item.kind == ItemKind::kImageNote) {
-      continue;
-    }
+    if (item.kind == ItemKind::kSeal || belongs_to_image(item.kind)) continue;
     RepeatedItem& r = merged[item.uid];
     r.uid = item.uid;
     r.kinds |= 1u << std::min(static_cast<unsigned>(item.kind), kLastKindBit);
@@ -380,7 +377,7 @@ bool item_is_whole(const Item& item, const RoundFixed& fixed, ByteView round) {
   if (uint64_t{fixed.payload_at} + item.position + item.bytes > round.size()) return false;
   if (item.bytes == 0) return true;
   ByteView payload = item_payload(item, fixed, round);
-  if (item.kind == ItemKind::kEntries) return crc_of_headers(payload) == item.crc;
+  if (holds_entries(item.kind)) return crc_of_headers(payload) == item.crc;
   return crc32c(payload) == item.crc;
 }
 

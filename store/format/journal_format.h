@@ -59,7 +59,17 @@ enum class ItemKind : uint8_t {
   kProducers = 16,         ///< payload: what is known of producers as of entry `first`
   kReminder = 17,          ///< as kNote; damaged, the one before it counts
   kSegmentReference = 18,  ///< as kEntries, but segments hold them; payload: segment_reference.h
+  kImageTail = 19,         ///< as kEntries: the end of the log of the kImageReplica before it
 };
+
+constexpr bool belongs_to_image(ItemKind kind) {
+  return kind == ItemKind::kImageBegin || kind == ItemKind::kImageReplica ||
+         kind == ItemKind::kImageNote || kind == ItemKind::kImageTail;
+}
+/// Its payload is stored entries, and its CRC is that of their headers.
+constexpr bool holds_entries(ItemKind kind) {
+  return kind == ItemKind::kEntries || kind == ItemKind::kImageTail;
+}
 
 /// One thing a round holds.
 struct Item {

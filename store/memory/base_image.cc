@@ -179,8 +179,15 @@ Result<std::vector<SegmentRange>> get_segments(FieldReader& r) {
   return segments;
 }
 
-bool segments_fit(const ReplicaState& s, const std::vector<SegmentRange>& segments) {
-  LogPoint end{s.start.index, s.start.term, s.start.offset, s.start.chain, 0};
+LogPoint end_of_segments(const LogStart& start, const std::vector<SegmentRange>& segments) {
+  if (!segments.empty()) return segments.back().end;
+  return {start.index, start.term, start.offset, start.chain, 0};
+}
+
+namespace {
+
+bool segments_continue(const LogStart& start, const std::vector<SegmentRange>& segments) {
+  LogPoint end = end_of_segments(start, {});
   for (const SegmentRange& range : segments) {
     if (range.first.value == 0 || range.end.index < range.first) return false;
     if (range.end_position < kSegmentHeaderBytes || range.end_position >= kMaxNumber) return false;
@@ -190,17 +197,49 @@ bool segments_fit(const ReplicaState& s, const std::vector<SegmentRange>& segmen
     if (!first && range.base_offset != end.next_offset) return false;
     end = range.end;
   }
-  return end.index == s.last && end.next_offset == s.next_offset && end.chain == s.chain;
+  return end.index >= start.index;
 }
 
-std::optional<std::string> contradiction_of(const ImageReplica& replica) {
+uint64_t bytes_bound(const LogStart& start, const SharedPrefix& prefix) {
+  constexpr uint64_t kFixedBytes = 128, kPartBytes = 48;
+  return kFixedBytes + (start.remote ? start.remote->encode().size() : 0) +
+         (prefix ? kPartBytes * (prefix->parts.size() + prefix->replaced.size()) : 0);
+}
+
+}  // namespace
+
+bool segments_fit(const ReplicaState& s, const std::vector<SegmentRange>& segments) {
+  const LogPoint end = end_of_segments(s.start, segments);
+  return segments_continue(s.start, segments) && end.index == s.last &&
+         end.next_offset == s.next_offset && end.chain == s.chain;
+}
+
+uint64_t image_bytes_bound(const ReplicaState& state, size_t segments) {
+  constexpr uint64_t kFixedBytes = 224, kSegmentBytes = 82, kListedBytes = 16;
+  constexpr uint64_t kTransactionBytes = 64;
+  const TransactionTable& transactions = state.producers.transactions();
+  uint64_t bytes = kFixedBytes + state.spec.topic_name.size() + kSegmentBytes * segments +
+                   (state.fault ? state.fault->size() : 0) + state.producers.bytes() +
+                   kTransactionBytes * (transactions.open().size() + transactions.ended_count()) +
+                   kListedBytes * (state.terms.size() + state.queue_entries.list.size());
+  if (state.start.remote || state.prefix) bytes += bytes_bound(state.start, state.prefix);
+  for (const WantedTrim& trim : state.trims) bytes += bytes_bound(trim.start, trim.prefix);
+  for (const KeptConfiguration& kept : state.configurations)
+    bytes += kListedBytes + kept.value.size();
+  return bytes;
+}
+
+std::optional<std::string> contradiction_of(const ImageReplica& replica, bool has_tail) {
   const ReplicaState& s = replica.state;
   if (s.fault) return std::nullopt;
   std::string log =
       "entries " + std::to_string(s.start.index.value + 1) + " to " + std::to_string(s.last.value);
   if (s.last < s.start.index || s.last.value >= kMaxNumber) return "invalid range: " + log;
   if (!terms_fit(s)) return "its terms do not fit " + log;
-  if (!segments_fit(s, replica.segments)) return "its segments do not hold " + log;
+  const bool fit = has_tail ? segments_continue(s.start, replica.segments) &&
+                                  end_of_segments(s.start, replica.segments).index < s.last
+                            : segments_fit(s, replica.segments);
+  if (!fit) return "its segments do not hold " + log;
   return std::nullopt;
 }
 

@@ -17,8 +17,13 @@ std::vector<uint8_t> encode_image_replica(const ImageReplica& replica);
 Result<ImageReplica> decode_image_replica(ByteView payload);
 
 /// Why a store in good order cannot have written this part, if so: start, terms, segments and end
-/// do not make one log. Of a faulty replica nothing is asked.
-std::optional<std::string> contradiction_of(const ImageReplica& replica);
+/// do not make one log. Of a faulty replica nothing is asked. `has_tail`: the segments end before
+/// the log does.
+std::optional<std::string> contradiction_of(const ImageReplica& replica, bool has_tail = false);
+/// The last entry that `segments` hold, or else the log's start.
+LogPoint end_of_segments(const LogStart& start, const std::vector<SegmentRange>& segments);
+/// At least the length of encode_image_replica(), without encoding it.
+uint64_t image_bytes_bound(const ReplicaState& state, size_t segments);
 /// Whether `segments` hold the log from its start to its end, without a gap.
 bool segments_fit(const ReplicaState& s, const std::vector<SegmentRange>& segments);
 

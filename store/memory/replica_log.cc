@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/crc32c.h"
 #include "store/memory/base_image.h"
 #include "store/terms.h"
 
@@ -20,8 +21,8 @@ Error broken(const ReplicaState& state, const EntryHeader& header, const std::st
 
 }  // namespace
 
-void ReplicaLog::restore(ImageReplica image) {
-  if (auto why = contradiction_of(image)) image.state.fault = "checkpoint: " + *why;
+void ReplicaLog::restore(ImageReplica image, bool has_tail) {
+  if (auto why = contradiction_of(image, has_tail)) image.state.fault = "checkpoint: " + *why;
   state_ = std::move(image.state);
   segments_ = std::move(image.segments);
   filed_to_ = state_.last;
@@ -30,6 +31,40 @@ void ReplicaLog::restore(ImageReplica image) {
   unfiled_bytes_ = 0;
   beyond.reset();
   forget_cut();
+}
+
+size_t ReplicaLog::restore_tail(ByteView run, RoundBuffer& buffer) {
+  LogPoint at = end_of_segments(state_.start, segments_);
+  const Index filed = at.index;
+  Bytes memory = buffer.keep_tail({run.begin(), run.end()});
+  VectorQueue<EntryRef> entries;
+  size_t used = 0;
+  while (used < memory.size() && at.index < state_.last) {
+    const ByteView rest = memory.view().subspan(used);
+    const auto h = decode_entry_header(rest, state_.spec.group);
+    if (!h.ok() || h->body_bytes > rest.size() - kEntryHeaderBytes || !check_next(at, *h).ok() ||
+        term_at(h->index) != h->term)
+      break;
+    const auto bytes = static_cast<uint32_t>(kEntryHeaderBytes + h->body_bytes);
+    const bool is_damaged = crc32c(rest.subspan(kEntryHeaderBytes, h->body_bytes)) != h->body_crc;
+    entries.push_back(
+        {rest.data(), EntryRef::kOwnMemory, h->base_offset, bytes, h->record_count, 0, is_damaged});
+    at = {h->index, h->term, h->next_offset(), h->chain, h->append_time_ms};
+    used += bytes;
+  }
+  if (at.index < state_.last) {
+    cut_to(at);
+    state_.bytes -= std::min<uint64_t>(state_.bytes, run.size() - used);
+  } else if (at.chain != state_.chain || at.next_offset != state_.next_offset) {
+    state_.fault = state_.fault.value_or("checkpoint: its tail is that of another log");
+    return 0;
+  }
+  entries_ = std::move(entries);
+  own_memory_ = std::move(memory);
+  release_own_memory();
+  filed_to_ = filed;
+  unfiled_bytes_ = used;
+  return used;
 }
 
 LogPoint ReplicaLog::end() const {

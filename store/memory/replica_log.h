@@ -58,8 +58,11 @@ class ReplicaLog {
 
   // ---- growing and shrinking
   /// Takes over what a base image shows, in the place of whatever there was. Nothing of it is in
-  /// memory, all of it is in segments.
-  void restore(ImageReplica image);
+  /// memory. All of it is in segments, unless `has_tail`: then restore_tail() must follow.
+  void restore(ImageReplica image, bool has_tail = false);
+  /// Takes the entries after the segments, which the state includes already. It stops at the first
+  /// header that is corrupt, and cuts the log there. Returns the bytes that it has taken.
+  size_t restore_tail(ByteView run, RoundBuffer& buffer);
   /// The end of the log, where the next entry attaches.
   LogPoint end() const;
   /// The header the next entry of this log has. `body_crc` is left to the caller, then chain.

@@ -18,12 +18,14 @@ struct CrashPlan {
   uint64_t min_disk_reads = 0;
   uint64_t min_direct_bytes = 0;
   size_t poll_limit = SIZE_MAX;  ///< disk operations done per poll
+  bool carries_tails = false;
 };
 
 uint64_t operations_of(const CrashPlan& plan) {
   FakeDisk disk;
   disk.set_poll_limit(plan.poll_limit);
   ModelledStore tested(disk, plan.options);
+  tested.carries_tails = plan.carries_tails;
   run_workload(tested, plan.workload_seed, plan.rounds, plan.max_body);
   EXPECT_FALSE(tested.failed);
   EXPECT_GT(tested.durable, static_cast<uint64_t>(plan.rounds) / 2);
@@ -91,6 +93,7 @@ void crash_once(const CrashPlan& plan, const ModelledStore& before, FakeDisk dis
   disk.crash(tear_seed + 1);
   ModelledStore again(disk, plan.options);
   again.model = found;
+  again.carries_tails = plan.carries_tails;
   ASSERT_TRUE(again.open(tear_seed + 2000).ok());
   EXPECT_TRUE(model_of(again.store()) == found) << "reopening changed what is there";
   EXPECT_GT(again.store().boot_epoch(), epoch);
@@ -104,6 +107,7 @@ void crash_once(const CrashPlan& plan, const ModelledStore& before, FakeDisk dis
 // The workload, until the disk stops after `k` operations.
 void run_until(const CrashPlan& plan, uint64_t k, FakeDisk& disk, ModelledStore& before) {
   disk.stop_after(k);
+  before.carries_tails = plan.carries_tails;
   run_workload(before, plan.workload_seed, plan.rounds, plan.max_body);
   if (before.after.empty()) before.after[0] = {};
 }
@@ -214,6 +218,7 @@ void end_alone(const CrashPlan& plan, FakeDisk disk, uint64_t seed) {
   disk.end_process(seed);
   ModelledStore again(disk, plan.options);
   again.model = found;
+  again.carries_tails = plan.carries_tails;
   ASSERT_TRUE(again.open(seed).ok());
   for (int i = 0; i < 20; ++i) {
     go_on(again);
@@ -244,6 +249,35 @@ TEST(StoreCrash, KeepsWholeRoundsWhenTheNextProcessLosesThePower) {
 
 TEST(StoreCrash, KeepsDirectWritesWhenTheNextProcessLosesThePower) {
   end_alone_everywhere(direct(13), 11);
+}
+
+// Some tails are carried whole, some in part, and some not at all.
+CrashPlan with_tails(uint64_t workload_seed) {
+  CrashPlan plan = tiny(workload_seed);
+  plan.carries_tails = true;
+  plan.options.segment_bytes = 64u << 10;
+  plan.options.short_tails_bytes = 12u << 10;
+  plan.max_body = 1200;
+  plan.rounds = 50;
+  plan.min_checkpoints = 1;
+  return plan;
+}
+
+TEST(StoreCrash, KeepsShortTailsAtEveryOperation) { crash_everywhere(with_tails(16)); }
+
+TEST(StoreCrash, KeepsShortTailsOfCheckpointsInStepsBesideDirectWrites) {
+  for (uint64_t seed = 17; seed < 23; ++seed) {
+    CrashPlan plan = with_tails(seed);
+    plan.options.checkpoint_step = 1;
+    plan.options.direct_bytes = seed % 2 * 1500;
+    plan.poll_limit = 1;
+    plan.step = 7;
+    crash_everywhere(plan);
+  }
+}
+
+TEST(StoreCrash, KeepsShortTailsWhenTheNextProcessLosesThePower) {
+  end_alone_everywhere(with_tails(23), 11);
 }
 
 // A start writes too: it may be cut short at each of its own operations, after a power cut or after

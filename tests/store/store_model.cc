@@ -46,6 +46,7 @@ Result<void> ModelledStore::open(uint64_t seed) {
   random_ = std::make_unique<Dice>(seed);
   ASSIGN(store_, Store::open(options_, disk_, *random_, test_store_id()));
   if (options_.direct_bytes > 0) store_->enable_direct_writes();
+  if (carries_tails) store_->enable_short_tails();
   durable = store_->durable().value;
   after[durable] = model;
   return {};

@@ -78,6 +78,7 @@ class ModelledStore {
   Model model;                      ///< everything put in so far
   std::map<uint64_t, Model> after;  ///< by round: the model when it was submitted
   uint64_t durable = 0;             ///< highest round reported
+  bool carries_tails = false;       ///< from the next open() on
   bool failed = false;
   std::vector<StoreEvent> events;
 

@@ -3,7 +3,9 @@
 
 #include <algorithm>
 
+#include "store/engine/inspect.h"
 #include "store/format/segment_format.h"
+#include "store/memory/base_image.h"
 #include "tests/store/rotten_journal.h"
 
 namespace strandlog::store {
@@ -18,6 +20,7 @@ class ShortTails : public testing::Test {
   }
   void start(uint64_t replicas, const StoreOptions& chosen = with_small_cache()) {
     tested_.emplace(disk_, chosen);
+    tested_->carries_tails = true;
     EXPECT_TRUE(tested_->open(1).ok());
     for (uint64_t uid = 1; uid <= replicas; ++uid) tested_->make(uid);
     commit();
@@ -36,6 +39,42 @@ class ShortTails : public testing::Test {
       commit();
       for (int polls = 0; polls < 5; ++polls) tested_->poll();
     }
+  }
+  /// Afterwards no group commit has an entry that was appended before.
+  void replace_the_journal() {
+    for (int i = 0; i < 2; ++i) {
+      const uint64_t before = store().figures().checkpoints;
+      store().renew_journal();
+      for (int polls = 0; polls < 500; ++polls) tested_->poll();
+      EXPECT_GE(store().figures().checkpoints, before + 2);
+    }
+    tested_->note("note1", "so that no checkpoint is the last group commit");
+    commit();
+  }
+  /// Flips one byte of an entry in each of its copies in the journal.
+  void corrupt(uint64_t uid, size_t index, size_t at) {
+    const std::vector<uint8_t>& entry = tested_->model.replicas.at(Uid{uid}).entries.at(index - 1);
+    for (const std::string& path : disk_.files()) {
+      const std::vector<uint8_t> bytes = disk_.bytes_of(path);
+      for (auto found = bytes.begin();; ++found) {
+        found = std::search(found, bytes.end(), entry.begin(), entry.end());
+        if (found == bytes.end()) break;
+        disk_.flip(path, static_cast<uint64_t>(found - bytes.begin()) + at);
+      }
+    }
+  }
+  void start_with_three_entries_each() {
+    start(2);
+    for (int i = 0; i < 6; ++i) tested_->append(1 + i % 2, Term{1}, 300);
+    commit();
+    replace_the_journal();
+  }
+  void expect_survives_power_cut() {
+    FakeDisk disk = disk_;
+    disk.set_capacity(FakeDisk::kAmple);
+    disk.lose_unflushed();
+    Rotten opened(disk, "", {});
+    expect_intact_except(opened, tested_->model, {});
   }
   size_t files_of(uint64_t uid) {
     const auto names = disk_.list(segment_directory(Uid{uid}));
@@ -86,6 +125,131 @@ TEST_F(ShortTails, FreeTheirMemoryOnceTheyAreWritten) {
 
   EXPECT_FALSE(store().is_in_memory(Uid{2}, Index{1}));
   EXPECT_TRUE(model_of(store()) == tested_->model);
+}
+
+TEST_F(ShortTails, NeedNoFiles) {
+  start_with_three_entries_each();
+
+  EXPECT_EQ(disk_.list(kSegmentsDirectory)->size(), 0u);
+  expect_survives_power_cut();
+}
+
+TEST_F(ShortTails, GoToSegmentsBelowTheirFeatureLevel) {
+  start_with_three_entries_each();
+  tested_->close();
+  tested_->carries_tails = false;
+  ASSERT_TRUE(tested_->open(2).ok());
+
+  replace_the_journal();
+
+  EXPECT_EQ(files_of(1), 1u);
+  expect_survives_power_cut();
+}
+
+TEST_F(ShortTails, NeverMakeACheckpointLongerThanASpareFile) {
+  start(100);
+  for (int round = 0; round < 20; ++round) {
+    for (uint64_t uid = 1; uid <= 100; ++uid) tested_->append(uid, Term{1}, 336);
+    commit();
+  }
+
+  replace_the_journal();
+
+  EXPECT_EQ(disk_.folder(kJournalDirectory).longest, options().journal_file_bytes);
+  EXPECT_GT(store().figures().unsegmented_bytes, 0u);
+  expect_survives_power_cut();
+}
+
+TEST_F(ShortTails, SpillInWholePages) {
+  StoreOptions little = options();
+  little.short_tails_bytes = 3000;
+  start(1, little);
+  for (int i = 0; i < 22; ++i) tested_->append(1, Term{1}, 336);
+  commit();
+
+  replace_the_journal();
+
+  EXPECT_EQ(disk_.bytes_of(segment_file_path(Uid{1}, {Index{1}, Term{1}})).size(), 3 * kPageBytes);
+  EXPECT_EQ(store().figures().unsegmented_bytes, 2 * 400u);
+  expect_survives_power_cut();
+}
+
+TEST_F(ShortTails, AreCheckpointedOnAFullDisk) {
+  StoreOptions small = options();
+  small.reserve_bytes = 1u << 20;
+  start(50, small);
+  for (uint64_t uid = 1; uid <= 50; ++uid) tested_->append(uid, Term{1}, 2000);
+  commit();
+  replace_the_journal();
+  const uint64_t checkpoints = store().figures().checkpoints;
+  disk_.leave_free(0);
+
+  for (uint64_t term = 2; term < 600; ++term) {
+    tested_->hard_state(1, Term{term}, Uid{1});
+    commit();
+    for (int i = 0; i < 5; ++i) tested_->poll();
+  }
+
+  EXPECT_GT(store().figures().checkpoints, checkpoints + 2);
+  EXPECT_FALSE(tested_->failed);
+  expect_survives_power_cut();
+}
+
+TEST_F(ShortTails, ACorruptBodyCostsOneEntryAndIsRepaired) {
+  start_with_three_entries_each();
+  tested_->close();
+  corrupt(1, 2, 200);
+  EXPECT_EQ(inspect(disk_, test_store_id(), {}, {}).value().damage.at(0).index, Index{2});
+
+  ASSERT_TRUE(tested_->open(2).ok());
+  for (int i = 0; i < 100; ++i) tested_->poll();
+
+  const auto is_damage = [](const StoreEvent& event) {
+    const auto* damage = std::get_if<EntriesDamaged>(&event);
+    return damage != nullptr && damage->uid == Uid{1} && damage->entries.first == Index{2};
+  };
+  EXPECT_EQ(std::ranges::count_if(tested_->events, is_damage), 1);
+  ASSERT_TRUE(store().mend(Uid{1}, tested_->model.replicas.at(Uid{1}).entries.at(1)).ok());
+  EXPECT_EQ(files_of(2), 0u);
+  expect_survives_power_cut();
+}
+
+TEST_F(ShortTails, ACorruptHeaderCutsItsLog) {
+  start_with_three_entries_each();
+  tested_->append(1, Term{1}, 300);
+  commit();
+  store().seal();
+  tested_->close();
+  corrupt(1, 2, 30);
+
+  Rotten opened(disk_, "", {});
+
+  expect_cut(opened, tested_->model, Uid{1}, 1, {Term{1}, Index{4}});
+  EXPECT_EQ(opened.store->remnant(Uid{1}, Index{3}, 1u << 20).size(), 2 * 364u);
+}
+
+TEST_F(ShortTails, OfAFaultyReplicaStayForOfflineTools) {
+  start_with_three_entries_each();
+  store().trim(Uid{1}, {Index{1}, Term{9}, Offset{1}, 0});
+  ASSERT_TRUE(store().replicas().at(Uid{1}).fault);
+
+  for (int i = 0; i < 600; ++i) {
+    tested_->append(2, Term{1}, 60'000);
+    commit();
+  }
+  tested_->close();
+
+  EXPECT_EQ(inspect(disk_, test_store_id(), {}, {}).value().replicas.at(0).batches, 3u);
+}
+
+TEST_F(ShortTails, TheirPlanKnowsABoundOfTheMetadata) {
+  tested_.emplace(disk_, tiny_files());
+  run_workload(*tested_, 3, 40, 2500);
+
+  for (const auto& [uid, state] : store().replicas()) {
+    const ImageReplica part{state, std::vector<SegmentRange>(3)};
+    EXPECT_GE(image_bytes_bound(state, 3), encode_image_replica(part).size());
+  }
 }
 
 }  // namespace

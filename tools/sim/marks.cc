@@ -31,6 +31,7 @@ const Reasons& matters_of_luck() {
        "DirectWrite.FallsBackToTheJournalOnAFullDisk"},
       {"store: segments replace entries that the journal lost",
        "DirectWrite.WhoseReferenceIsLostIsReadBackThroughTheNextOne"},
+      {"store: a corrupt tail cuts its log", "ShortTails.ACorruptHeaderCutsItsLog"},
       {"store: a torn round is cut", "StoreDamage.OfTheLastRoundIsATornWriteAndIsCut"},
   };
   return all;
