@@ -417,6 +417,8 @@ class Store {
   /// The log in pieces, oldest first: what it may be trimmed to without a look at the disk. The
   /// first may begin below the log start.
   virtual std::vector<LogPiece> pieces(Uid uid) const = 0;
+  /// What the log's segment files hold besides entries: headers, and the zeroes after each write.
+  virtual uint64_t padding_of(Uid uid) const = 0;
   /// The last entry up to `last` that ends at `offset` or below; none where only the disk knows.
   virtual std::optional<LogPoint> point_below(Uid uid, Offset offset, Index last) const = 0;
 

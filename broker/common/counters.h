@@ -109,6 +109,8 @@ inline constexpr StatusMetric kStatusMetrics[] = {
      "Bytes that this broker has sent for rebuilds and moves."},
     {"mends_total", "repairs_total", "Corrupt entries that were repaired from another replica."},
     {"disk_logs_bytes", "disk_logs_bytes", "Bytes of all logs on this broker."},
+    {"disk_padding_bytes", "disk_padding_bytes",
+     "Bytes of headers and padding in the segment files. They do not count for disk.budget."},
     {"disk_capacity_bytes", "disk_capacity_bytes",
      "Bytes that the logs on this broker can have: the smaller of its disk and its disk.budget."},
     {"disk_reserved_bytes", "disk_reserved_bytes",

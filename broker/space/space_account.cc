@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "base/mutant.h"
 #include "broker/common/counters.h"
@@ -49,6 +50,7 @@ void SpaceAccount::claim_for_compaction(std::vector<wire::SpaceClaim> claims) {
 void SpaceAccount::update() {
   if (turn_.now < next_update_ && seen_claims_ == health_.claims_version()) return;
   next_update_ = turn_.now.plus_ms(kUpdateAccountMs);
+  count_padding();
   wire::SpaceReport report{.budget = config_.disk_budget, .claims = own_claims()};
   report.verdicts = received_claims(report.claims);
   // What a copy has written moves from its reservation to `used`, so both are taken together.
@@ -89,6 +91,16 @@ void SpaceAccount::update() {
     peers_.speak_now();
   health_.set_space(self_.address.broker, std::move(report));
   seen_claims_ = health_.claims_version();
+}
+
+void SpaceAccount::count_padding() {
+  const auto& all = store_.replicas();
+  padding_sweep_.start(turn_.now, kCountLogsMs + Sweep<Uid>::idle_period_ms(all.size()));
+  const auto add = [this](Uid uid, const store::ReplicaState&) {
+    counted_padding_ += store_.padding_of(uid);
+  };
+  if (padding_sweep_.step(turn_.now, all, add))
+    metrics_.counters[counter_name("disk_padding_bytes")] = std::exchange(counted_padding_, 0);
 }
 
 std::vector<wire::SpaceClaim> SpaceAccount::own_claims() {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/metrics.h"
+#include "broker/common/sweep.h"
 #include "broker/common/turn.h"
 #include "broker/space/room.h"
 
@@ -43,6 +44,7 @@ class SpaceAccount {
   /// A replica, and whether the claim is for compaction.
   using Key = std::pair<Uid, bool>;
 
+  void count_padding();
   std::vector<wire::SpaceClaim> own_claims();
   /// Those that are granted already come first.
   std::vector<wire::SpaceClaim> received_claims(const std::vector<wire::SpaceClaim>& own) const;
@@ -64,6 +66,8 @@ class SpaceAccount {
   uint64_t used_ = 0;
   uint64_t seen_claims_ = 0;  ///< PeerHealth::claims_version()
   Time next_update_, next_count_;
+  Sweep<Uid> padding_sweep_;
+  uint64_t counted_padding_ = 0;  ///< in the running pass
 };
 
 }  // namespace strandlog::broker

@@ -48,6 +48,7 @@ class ShardStore final : public Store {
                ProducerTable producers) override;
   bool may_trim() const override { return checkpoint_.phase() == Checkpoint::Phase::kIdle; }
   std::vector<LogPiece> pieces(Uid uid) const override;
+  uint64_t padding_of(Uid uid) const override;
   std::optional<LogPoint> point_below(Uid uid, Offset offset, Index last) const override;
   void put_note(const std::string& name, Bytes value) override {
     put(ItemKind::kNote, name, std::move(value));

@@ -15,6 +15,15 @@ std::vector<LogPiece> ShardStore::pieces(Uid uid) const {
   return pieces;
 }
 
+uint64_t ShardStore::padding_of(Uid uid) const {
+  const ReplicaLog* log = table_.find(uid);
+  if (log == nullptr) return 0;
+  uint64_t padding = 0;
+  for (const SegmentRange& range : filer_.ranges(*log))
+    padding += page_up(range.end_position) - std::min(range.bytes, range.end_position);
+  return padding;
+}
+
 std::optional<LogPoint> ShardStore::point_below(Uid uid, Offset offset, Index last) const {
   const ReplicaLog* log = table_.find(uid);
   if (!log || !log->in_service()) return std::nullopt;
