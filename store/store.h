@@ -46,7 +46,7 @@ struct StoreOptions {
   bool may_flush_all = true;     ///< false: it flushes them one by one however many they are
   /// Appends get kBusy while memory holds this much more than `tail_cache_bytes`.
   uint64_t cache_overflow_bytes = 64u << 20;
-  uint64_t read_bytes = 256u << 20;  ///< being read from segments; from here on reads get kBusy
+  uint64_t read_bytes = 256u << 20;  ///< of a class's open reads; from here on they get kBusy
   /// Memory for the short tails of all logs, beside the cache.
   uint64_t short_tails_bytes = 32u << 20;
 
@@ -192,6 +192,14 @@ struct AppendedAt {
 /// Where a read begins; an offset means the entry that holds it, or the first after.
 using ReadFrom = std::variant<Index, Offset, AppendedAt>;
 
+/// Who waits for a read. Each class has its own share of the disk, and its own limits.
+enum class ReadClass : uint8_t {
+  kReplication,  ///< voters, and the broker's own state machines
+  kConsumer,
+  kRebuild,  ///< learners, and other work that can wait: the scrub, compaction, backups
+};
+constexpr size_t kReadClasses = 3;
+
 struct ReadRequest {
   Uid uid;
   ReadFrom from;
@@ -203,6 +211,7 @@ struct ReadRequest {
   bool is_for_one = false;  ///< nobody else will ask soon: the system need not remember it
   /// From an offset: it reads few bytes beyond those that it returns, but in more operations.
   bool is_exact = false;
+  ReadClass read_class = ReadClass::kReplication;
 };
 
 /// What one message may carry bounds this, with room for others beside it.

@@ -126,6 +126,7 @@ Async<BackupContext::TimedPoint> BackupContext::load_newest(store::Archive from,
 Async<store::ReadResult> BackupContext::read(store::ReadRequest request) {
   store::ReadResult result;
   request.is_for_one = true;
+  request.read_class = store::ReadClass::kRebuild;
   const uint64_t ticket = replicas.new_ticket();
   CO_ASSIGN(const bool is_ready, store.read(request, ticket, result));
   if (!is_ready) {

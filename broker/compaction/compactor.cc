@@ -242,6 +242,7 @@ Result<void> Compactor::advance(Replica& replica) {
 
 Result<void> Compactor::read(const Replica& replica, store::ReadRequest request) {
   request.uid = replica.spec.uid;
+  request.read_class = store::ReadClass::kRebuild;
   store::ReadResult result;
   const uint64_t ticket = context_.replicas.new_ticket();
   ASSIGN(const bool is_ready, context_.store.read(request, ticket, result));

@@ -44,6 +44,7 @@ PartitionLog::Outcome PartitionLog::read(const Replica& replica, const Query& qu
   DiskRead begun{replicas_.new_ticket(), replica.spec.uid, query};
   store::ReadRequest request{begun.uid, query.from, query.last, query.max_bytes};
   request.is_exact = query.is_exact;
+  request.read_class = store::ReadClass::kConsumer;
   switch (locate(replica, query.from)) {
     case Location::kSkipped:
       if (!query.is_of_copy) {

@@ -94,8 +94,9 @@ void Scrub::read_on() {
     }
     store::ReadResult result;
     // What memory has is read from there for as long as this process lives, and no longer.
-    auto ready =
-        store_.read({uid_, next_, found->second.durable, kScrubReadBytes, true}, ticket_, result);
+    store::ReadRequest request{uid_, next_, found->second.durable, kScrubReadBytes, true};
+    request.read_class = store::ReadClass::kRebuild;
+    auto ready = store_.read(request, ticket_, result);
     if (ready.ok() && !*ready) {
       is_reading_ = true;
     } else if (ready.ok()) {

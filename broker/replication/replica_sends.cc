@@ -104,6 +104,7 @@ std::optional<Time> Replicas::next_send() const {
 void Replicas::read_to_send(Replica& replica, const raft::Send& send) {
   store::ReadRequest request{replica.spec.uid, send.prev.plus(1), send.last, send.max_bytes};
   request.is_for_one = true;
+  if (is_paced(replica, send)) request.read_class = store::ReadClass::kRebuild;
   request.takes_rot = replica.lost.contains(send.prev.plus(1));
   uint64_t ticket = new_ticket();
   store::ReadResult result;

@@ -129,7 +129,8 @@ Result<bool> ShardStore::read_from_segments(const ReplicaLog& log, const ReadReq
                     {request.from, last, request.max_bytes, request.takes_rot,
                      log.state().start.index.plus(1), request.is_exact && !is_direct},
                     ticket,
-                    is_direct}));
+                    is_direct,
+                    request.read_class}));
   return false;
 }
 

@@ -21,15 +21,17 @@ SegmentReads::~SegmentReads() {
 }
 
 Result<void> SegmentReads::start(const Wanted& wanted) {
-  if (reads_.size() >= kMaxReads || bytes_ >= max_bytes_) {
-    return Error{Code::kBusy, std::to_string(reads_.size()) +
-                                  " reads are in progress, which is the limit; retry"};
+  const Load& open = open_[static_cast<size_t>(wanted.read_class)];
+  if (open.reads >= kMaxReads || open.bytes >= max_bytes_) {
+    return Error{Code::kBusy,
+                 std::to_string(open.reads) + " reads are in progress, which is the limit; retry"};
   }
   auto read = std::make_unique<Read>();
   const OpenMode mode = wanted.is_direct ? OpenMode::kReadDirect : OpenMode::kRead;
   read->file = wanted.file;
   read->wish = wanted.wish;
   read->ticket = wanted.ticket;
+  read->read_class = wanted.read_class;
   read->handle = disk_.open_later(wanted.file.path, mode);
   if (wanted.index && !wanted.index->points().empty()) {
     read->reader.emplace(wanted.file, *wanted.index, wanted.wish);
@@ -62,19 +64,35 @@ std::shared_ptr<Pages> SegmentReads::memory_for(uint64_t bytes) {
 }
 
 void SegmentReads::ask(std::unique_ptr<Read> read, const ByteRange& range) {
-  uint64_t ticket = kTicket | next_ticket_++;
-  read->window = memory_for(range.bytes);
-  bytes_ += read->window->size();
-  DiskOp op;
-  op.kind = DiskOp::Kind::kRead;
-  op.lane = DiskOp::Lane::kRead;
-  op.ticket = ticket;
-  op.file = read->handle;
-  op.position = range.position;
-  op.into = read->window->view().first(range.bytes);
+  const uint64_t ticket = kTicket | next_ticket_++;
+  Load& open = open_[static_cast<size_t>(read->read_class)];
+  ++open.reads;
+  open.bytes += range.bytes;
+  read->range = range;
+  read->window.reset();
+  waiting_.push(read->read_class, ticket, range.bytes, std::exchange(read->has_begun, true));
   reads_[ticket] = std::move(read);
-  ++disk_reads_;
-  disk_.submit(std::move(op));
+  submit_waiting();
+}
+
+void SegmentReads::submit_waiting() {
+  while (running_.reads < kMaxRunning && running_.bytes < kMaxRunningBytes) {
+    const std::optional<uint64_t> ticket = waiting_.pop();
+    if (!ticket) return;
+    Read& read = *reads_.at(*ticket);
+    read.window = memory_for(read.range.bytes);
+    ++running_.reads;
+    running_.bytes += read.range.bytes;
+    DiskOp op;
+    op.kind = DiskOp::Kind::kRead;
+    op.lane = DiskOp::Lane::kRead;
+    op.ticket = *ticket;
+    op.file = read.handle;
+    op.position = read.range.position;
+    op.into = read.window->view().first(read.range.bytes);
+    ++disk_reads_;
+    disk_.submit(std::move(op));
+  }
 }
 
 // Hands over a window; what to read next, none when finished.
@@ -176,7 +194,17 @@ std::optional<SegmentReads::Finished> SegmentReads::on_done(const DiskDone& done
   if (found == reads_.end()) return std::nullopt;
   std::unique_ptr<Read> read = std::move(found->second);
   reads_.erase(found);
-  bytes_ -= read->window->size();
+  for (Load* load : {&open_[static_cast<size_t>(read->read_class)], &running_}) {
+    --load->reads;
+    load->bytes -= read->range.bytes;
+  }
+  auto finished = advance(std::move(read), done);
+  submit_waiting();
+  return finished;
+}
+
+std::optional<SegmentReads::Finished> SegmentReads::advance(std::unique_ptr<Read> read,
+                                                            const DiskDone& done) {
   Result<uint64_t> got = done.result;
   if (done.has_failed_to_open) return finish_unopened(std::move(read), got.error());
   if (read->reads_index) {

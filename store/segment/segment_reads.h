@@ -8,6 +8,7 @@
 
 #include "base/env.h"
 #include "store/memory/round_buffer.h"
+#include "store/segment/read_queue.h"
 #include "store/segment/segment.h"
 #include "store/store.h"
 
@@ -22,7 +23,7 @@ class SegmentReads {
  public:
   static constexpr uint64_t kTicket = uint64_t{1} << 60;  ///< bit of all its disk tickets
 
-  /// No read starts while `max_bytes` are being read.
+  /// A class gets no further read while it waits for `max_bytes`.
   explicit SegmentReads(Disk& disk, uint64_t max_bytes = UINT64_MAX)
       : disk_(disk),
         max_bytes_(max_bytes),
@@ -41,6 +42,7 @@ class SegmentReads {
     SegmentReader::Wish wish;
     uint64_t ticket = 0;     ///< the asker's
     bool is_direct = false;  ///< from the medium
+    ReadClass read_class = ReadClass::kReplication;
   };
   /// Starts it. kBusy when too many are under way.
   Result<void> start(const Wanted& wanted);
@@ -60,6 +62,9 @@ class SegmentReads {
 
  private:
   static constexpr size_t kMaxReads = 1024;
+  /// The disk gets so much at a time. The other reads wait here, without their memory.
+  static constexpr uint64_t kMaxRunningBytes = 3u << 20;
+  static constexpr size_t kMaxRunning = 32;
   static constexpr size_t kKeptIndexes = 256;
   static constexpr size_t kSpareWindows = 16;
   /// A window that could not be read at once, page by page.
@@ -77,7 +82,10 @@ class SegmentReads {
     bool reads_index = false;
     std::optional<SegmentScan> scan;
     std::optional<SegmentReader> reader;
+    ReadClass read_class = ReadClass::kReplication;
+    ByteRange range;                ///< to be read next
     std::shared_ptr<Pages> window;  ///< what the disk fills
+    bool has_begun = false;
     std::optional<Salvage> salvage;
     DamagedEntries damaged;   ///< once it has failed
     bool is_scanned = false;  ///< for this read
@@ -98,6 +106,8 @@ class SegmentReads {
     return {uid, range.first, range.term, range.end.chain};
   }
   void ask(std::unique_ptr<Read> read, const ByteRange& range);
+  void submit_waiting();
+  std::optional<Finished> advance(std::unique_ptr<Read> read, const DiskDone& done);
   std::shared_ptr<Pages> memory_for(uint64_t bytes);
   static std::optional<ByteRange> wanted(const Read& read) {
     return read.scan ? read.scan->wanted() : read.reader->wanted();
@@ -115,7 +125,13 @@ class SegmentReads {
 
   Disk& disk_;
   uint64_t max_bytes_;
-  uint64_t bytes_ = 0;  ///< of the windows that the disk is filling
+  struct Load {
+    size_t reads = 0;
+    uint64_t bytes = 0;
+  };
+  std::array<Load, kReadClasses> open_ = {};  ///< waiting or running
+  Load running_;
+  ReadQueue waiting_;
   const std::shared_ptr<ChunkPool> pool_;
   std::map<uint64_t, std::unique_ptr<Read>> reads_;  ///< by disk ticket
   std::map<Name, Remembered> indexes_;

@@ -14,6 +14,7 @@ strandlog_test(store_test
     disk_conformance_test.cc
     posix_disk_test.cc
     producers_test.cc
+    read_shares_test.cc
     rocks_state_store_test.cc
     state_store_test.cc
     data_directory_test.cc

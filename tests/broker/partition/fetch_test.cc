@@ -102,6 +102,7 @@ TEST_F(FetchTest, OfWhatHasExpiredHearsNothingOfItOnceTheReplicaIsGone) {
   ASSERT_TRUE(
       replicas_.propose(replica(), EntryKind::kTrim, 0, store::encode_log_start(start), 0).ok());
   follow();
+  append();  // the newest chunk of the cache always stays
   for (int i = 0; i < 10; ++i) poll();
   wire::FetchRequest fetch;
   for (Offset from : {Offset{0}, start.offset}) fetch.items.push_back({partition(0), from});
@@ -145,7 +146,7 @@ TEST_F(FetchTest, OfManyLongEntriesIsAnsweredWithWhatAMessageCarries) {
   fetch.items.assign(20, {partition(0), Offset{end_}, 1});
   fetch_.handle(client(1), fetch, 60'000);
   ASSERT_TRUE(answers().empty()) << "a disk read is under way";
-  for (int wave = 0; wave < 2; ++wave) read();
+  for (int wave = 0; wave < 15; ++wave) read();  // the disk gets three of them at a time
   const auto all = answers();
   ASSERT_EQ(all.size(), 1u);
   size_t entries = 0;
