@@ -86,6 +86,7 @@ struct DiskOp {
   std::vector<Bytes> pieces;  ///< kWrite: written one after the other from `position`
   bool flush_after = false;   ///< kWrite, kAllocate: durable when done; earlier writes may not be
   MutableByteView into;       ///< kRead: filled with up to its size() bytes
+  bool may_yield = false;     ///< kRead: it may be slowed down for the sake of writes
   std::string path;           ///< kRemove, kFlushDirectory
 };
 

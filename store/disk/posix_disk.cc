@@ -214,6 +214,10 @@ bool wakes_loop(DiskOp::Lane lane, size_t queued) {
   return queued == 0 || lane < DiskOp::Lane::kDirect;
 }
 
+int64_t steady_us() {
+  return std::chrono::steady_clock::now().time_since_epoch() / std::chrono::microseconds(1);
+}
+
 size_t lane_number(DiskOp::Lane lane) { return static_cast<size_t>(lane); }
 
 }  // namespace
@@ -463,6 +467,27 @@ void PosixDisk::poll(std::vector<DiskDone>& done) {
   }
 }
 
+Result<uint64_t> PosixDisk::read_yielding(int fd, const std::string& path, const DiskOp& op) {
+  const bool is_paced = pacer_.paces(steady_us());
+  // The kernel would read ahead in pieces of its own size.
+  if (is_paced) ::posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
+  uint64_t done = 0;
+  while (done < op.into.size()) {
+    const uint64_t rest = op.into.size() - done;
+    const uint64_t wanted = is_paced ? std::min(rest, ReadPacer::kPieceBytes) : rest;
+    const int64_t began = steady_us();
+    ASSIGN(const uint64_t got,
+           read_all(fd, path, op.position + done, op.into.subspan(done, wanted)));
+    const int64_t busy = steady_us() - began;
+    pacer_.on_read(got, busy);
+    if (is_paced)
+      std::this_thread::sleep_for(std::chrono::microseconds(ReadPacer::pause_after(busy)));
+    done += got;
+    if (got < wanted) break;
+  }
+  return done;
+}
+
 Result<uint64_t> PosixDisk::run(const Task& task) {
   const DiskOp& op = task.op;
   if (op.kind == DiskOp::Kind::kFlushAll) {
@@ -476,7 +501,8 @@ Result<uint64_t> PosixDisk::run(const Task& task) {
   }
   const std::string& path = task.file->path;
   return with_descriptor(*task.file, [&](int fd) -> Result<uint64_t> {
-    if (op.kind == DiskOp::Kind::kRead) return read_all(fd, path, op.position, op.into);
+    if (op.kind == DiskOp::Kind::kRead)
+      return op.may_yield ? read_yielding(fd, path, op) : read_all(fd, path, op.position, op.into);
     if (op.kind == DiskOp::Kind::kWrite) {
       CHECK(!is_for_reading(task.file->mode));
       return write_all(fd, path, op.position, {op.pieces.begin(), op.pieces.end()}, op.flush_after);
@@ -493,10 +519,10 @@ DiskDone PosixDisk::complete(const Task& task) {
     if (!connected.ok())
       return {.ticket = task.op.ticket, .result = connected.error(), .has_failed_to_open = true};
   }
-  const auto began = std::chrono::steady_clock::now();
+  const int64_t began = steady_us();
+  if (task.op.lane == DiskOp::Lane::kJournal) pacer_.on_write(began);
   Result<uint64_t> result = run(task);
-  const auto busy_us = (std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1);
-  return {task.op.ticket, std::move(result), static_cast<uint64_t>(busy_us)};
+  return {task.op.ticket, std::move(result), static_cast<uint64_t>(steady_us() - began)};
 }
 
 void PosixDisk::serve(Lane& lane) {

@@ -16,6 +16,7 @@
 
 #include "base/env.h"
 #include "store/disk/open_files.h"
+#include "store/disk/read_pacer.h"
 
 namespace strandlog::store {
 
@@ -94,6 +95,7 @@ class PosixDisk : public Disk {
   FileHandle add(std::shared_ptr<OpenFile> file);
   DiskDone complete(const Task& task);
   Result<uint64_t> run(const Task& task);
+  Result<uint64_t> read_yielding(int fd, const std::string& path, const DiskOp& op);
   /// Calls `use` with the file's descriptor, which it opens again if it was closed.
   template <class Use>
   std::invoke_result_t<Use, int> with_descriptor(const OpenFile& file, const Use& use);
@@ -104,6 +106,7 @@ class PosixDisk : public Disk {
   std::atomic<bool> is_signaled_{false};  ///< wake_fd_ is readable, or is about to be
   const bool can_flush_all_;
   OpenFiles open_files_;
+  ReadPacer pacer_;
   uint64_t polls_ = 0;
   std::atomic<bool> direct_refused_{false};
   uint64_t next_handle_ = 1;

@@ -89,6 +89,7 @@ void SegmentReads::submit_waiting() {
     op.ticket = *ticket;
     op.file = read.handle;
     op.position = read.range.position;
+    op.may_yield = read.read_class != ReadClass::kReplication;
     op.into = read.window->view().first(read.range.bytes);
     ++disk_reads_;
     disk_.submit(std::move(op));

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "store/disk/read_pacer.h"
 #include "store/segment/read_queue.h"
 #include "tests/store/store_model.h"
 
@@ -58,6 +59,19 @@ TEST(ReadShares, ReplicationPassesWaitingConsumersAndHasItsOwnLimit) {
   }
   EXPECT_EQ(tickets.size(), 21u);
   EXPECT_EQ(std::ranges::find(tickets, 2u) - tickets.begin(), 3);
+}
+
+TEST(ReadPacer, PacesOnlyASlowDiskAndOnlyWhileSomebodyWrites) {
+  ReadPacer pacer;
+  pacer.on_read(kReadWindow, 8000);
+  EXPECT_FALSE(pacer.paces(0));
+
+  pacer.on_write(0);
+  EXPECT_TRUE(pacer.paces(500'000));
+  EXPECT_FALSE(pacer.paces(2'000'000));
+
+  for (int i = 0; i < 50; ++i) pacer.on_read(kReadWindow, 200);
+  EXPECT_FALSE(pacer.paces(500'000));
 }
 
 }  // namespace
