@@ -47,9 +47,12 @@ struct StoreOptions {
   /// Appends get kBusy while memory holds this much more than `tail_cache_bytes`.
   uint64_t cache_overflow_bytes = 64u << 20;
   uint64_t read_bytes = 256u << 20;  ///< of a class's open reads; from here on they get kBusy
-  /// Memory for the short tails of all logs, beside the cache.
+  /// The short tails of all logs may take this much of the cache, and at most half of it.
   uint64_t short_tails_bytes = 32u << 20;
+  /// With many busy logs, the cache grows from `tail_cache_bytes` up to this. 0: it does not grow.
+  uint64_t wide_cache_bytes = 0;
 
+  uint64_t short_tails_share() const { return std::min(short_tails_bytes, tail_cache_bytes / 2); }
   /// Fewer bytes than this are not worth a segment write, which is padded to whole pages.
   uint64_t short_tail_limit() const { return std::min<uint64_t>(16u << 10, segment_bytes / 4); }
 };

@@ -296,9 +296,10 @@ const std::vector<BrokerSetting>& broker_settings() {
            "memory that the broker divides among its cache, queues and replica rebuilds; the "
            "state of partitions and consumer groups comes on top"),
        kReadByCode},
-      {bytes_option("tail.cache.bytes", "64MiB", kMiB, 64 * kGiB,
-                    "size of the in-memory cache of recent entries for readers; the default is at "
-                    "most an eighth of memory.budget"),
+      {bytes_option(
+           "tail.cache.bytes", "64MiB", kMiB, 64 * kGiB,
+           "size of the in-memory cache of recent entries for readers; the default grows to "
+           "256MiB with many busy partitions, and is at most an eighth of memory.budget"),
        kReadByCode},
       {bytes_option("journal.file.bytes", "16MiB", 1 * kMiB, kGiB, "size of a journal file"),
        at_startup<&BrokerConfig::store, &StoreOptions::journal_file_bytes>()},

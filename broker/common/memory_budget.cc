@@ -16,6 +16,7 @@ void apply_memory_budget(uint64_t budget, BrokerConfig& config) {
   };
   store::StoreOptions& store = config.store;
   lower(store.tail_cache_bytes, 4);
+  lower(store.wide_cache_bytes, 4);
   lower(store.cache_overflow_bytes, 4);
   lower(store.read_bytes, 2);
   lower(store.short_tails_bytes, 1);

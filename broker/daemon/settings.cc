@@ -233,9 +233,11 @@ Result<Settings> settings_from(const OptionValues& values) {
                    "give it as a flag for one start; in a file it would accept every later copy");
   }
   apply_startup_settings(values, broker);
+  broker.store.wide_cache_bytes = 256 * kMiB;
   apply_memory_budget(values.bytes("memory.budget"), broker);
   if (values.origin("tail.cache.bytes") != Origin::kDefault) {
     broker.store.tail_cache_bytes = values.bytes("tail.cache.bytes");
+    broker.store.wide_cache_bytes = 0;
   }
   broker.store.journal_prewrite_bytes = kMiB / 2;
   broker.store.round_bytes =

@@ -18,7 +18,7 @@ void Checkpoint::begin(RoundNumber shows, TailPlan tails, ReplicaTable& table,
   notes_ = table.notes;
   ++number_;
   next_ = Uid{};
-  flushed_segments_ = 0;
+  flushed_segments_ = busy_logs_ = 0;
   scan(table, filer);
 }
 
@@ -34,6 +34,7 @@ void Checkpoint::scan(ReplicaTable& table, SegmentFiler& filer) {
 void Checkpoint::take(ReplicaLog& log, SegmentFiler& filer) {
   log.checkpoint = number_;
   const Uid uid = log.state().spec.uid;
+  if (log.unfiled_bytes() >= options_.short_tail_limit()) ++busy_logs_;
   Part& part = parts_[uid];
   part.last = log.state().last;
   part.filed = tails_.take(log, part.last);

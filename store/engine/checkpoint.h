@@ -35,6 +35,8 @@ class Checkpoint {
   /// The number of segments that the last checkpoint flushed, and the size of its image.
   size_t flushed_segments() const { return flushed_segments_; }
   uint64_t image_bytes() const { return image_bytes_; }
+  /// The logs for which the last checkpoint had more than a short tail to write.
+  size_t busy_logs() const { return busy_logs_; }
   /// Files and flushes what is missing, as far as pieces are free. Once round `shows` is durable.
   Result<void> advance(ReplicaTable& table, SegmentFiler& filer);
   /// Of the log as the image will show it; 0: it shows none.
@@ -86,6 +88,7 @@ class Checkpoint {
   uint64_t number_ = 0;
   std::optional<Uid> next_;  ///< where the scan of the table continues
   size_t flushed_segments_ = 0;
+  size_t busy_logs_ = 0;
   uint64_t image_bytes_ = 0;
   Phase phase_ = Phase::kIdle;
   RoundNumber shows_;

@@ -403,9 +403,8 @@ Result<void> ShardStore::room_above(uint64_t reserve, uint64_t bytes) const {
                      std::to_string(journal_growth(bytes)) + " for the journal and a reserve of " +
                      std::to_string(reserve)};
   }
-  const uint64_t most_cached = options_.tail_cache_bytes + options_.cache_overflow_bytes;
-  if (table_.buffer.bytes() > most_cached && table_.buffer.chunk_count() > 1) {
-    return Error{Code::kBusy, std::to_string(most_cached) +
+  if (table_.buffer.bytes() > most_cached() && table_.buffer.chunk_count() > 1) {
+    return Error{Code::kBusy, std::to_string(most_cached()) +
                                   " bytes in memory are waiting to be written to segments, which "
                                   "is the limit; retry"};
   }
@@ -456,7 +455,7 @@ Store::Figures ShardStore::figures() const {
   Figures figures = figures_;
   figures.direct_threshold = direct_threshold();
   figures.journal_bytes = journal_.bytes();
-  figures.tail_cache_bytes = table_.buffer.bytes() + table_.buffer.tail_bytes();
+  figures.tail_cache_bytes = table_.buffer.bytes();
   figures.free_bytes = available_bytes();
   auto room = room_for(kLargeAppend);
   figures.disk_full = !room.ok() && room.error().code == Code::kDiskFull ? 1 : 0;

@@ -104,6 +104,8 @@ class ShardStore final : public Store {
  private:
   static constexpr uint64_t kKeptFiles = 2;    ///< journal files that appends may not use up
   static constexpr uint64_t kRetryPolls = 64;  ///< between attempts at what had no place
+  static constexpr uint64_t kPieceBytes = 256u
+                                          << 10;  ///< entries of a replica worth a segment write
   struct InFlight {
     RoundNumber number;
     uint64_t ticket = 0;  ///< of its write; 0 before
@@ -170,6 +172,12 @@ class ShardStore final : public Store {
   void background();
   void file_ready();
   void evict();
+  /// What the cache may hold beyond `tail_cache_bytes`, so that each busy log can gather a piece.
+  uint64_t cache_growth() const;
+  /// The cache and its overflow, which grow alike.
+  uint64_t most_cached() const {
+    return options_.tail_cache_bytes + options_.cache_overflow_bytes + 2 * cache_growth();
+  }
   bool may_drop_oldest();
   void keep_short_tail(ReplicaLog& log);
   void release_written_tail(Uid uid);
@@ -227,6 +235,8 @@ class ShardStore final : public Store {
   RoundNumber deleted_until_;  ///< some of those up to this one are gone with their file
   uint64_t bytes_since_checkpoint_ = 0;
   uint64_t polls_ = 0;
+  size_t busy_logs_ = 0;  ///< as of the last checkpoint; 0 once the store has been idle
+  uint64_t last_busy_poll_ = 0;
   uint64_t appended_bytes_ = 0;  ///< of entries ever put in memory, less those taken back unfiled
   RoundDraft draft_;
   std::optional<InFlight> in_flight_;

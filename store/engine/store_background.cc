@@ -11,6 +11,7 @@ constexpr uint64_t kForgottenWorthACheckpoint = 1000;  // a start would read the
 constexpr uint64_t kDroppedWorthACheckpoint = 64u << 20;
 constexpr uint64_t kLookEveryPolls = 16;
 constexpr uint64_t kReleaseEveryPolls = 1024;
+constexpr uint64_t kPollsUntilIdle = 1024;  // without a large group commit
 constexpr uint64_t kBytesWorthAFlush = 128u << 10;
 constexpr uint64_t kUsualInterval = 32u << 20;     // of the journal, between two checkpoints
 constexpr uint64_t kMeasureEveryBytes = 8u << 20;  // handed to the disk
@@ -134,7 +135,7 @@ void ShardStore::file_ready() {
 void ShardStore::keep_short_tail(ReplicaLog& log) {
   const uint64_t bytes = log.unfiled_bytes();
   if (bytes == 0 || bytes >= options_.short_tail_limit() ||
-      table_.buffer.tail_bytes() + bytes > options_.short_tails_bytes)
+      table_.buffer.tail_bytes() + bytes > options_.short_tails_share())
     return;
   const Uid uid = log.state().spec.uid;
   if (held_after(uid) || filer_.written_to(log) < log.filed_to()) return;
@@ -173,8 +174,15 @@ bool ShardStore::may_drop_oldest() {
   return evicting_->empty();
 }
 
+uint64_t ShardStore::cache_growth() const {
+  const uint64_t wanted = std::min(busy_logs_ * kPieceBytes, options_.wide_cache_bytes);
+  return wanted - std::min(wanted, options_.tail_cache_bytes);
+}
+
 void ShardStore::evict() {
-  while (table_.buffer.bytes() > options_.tail_cache_bytes && table_.buffer.chunk_count() > 1) {
+  if (polls_ > last_busy_poll_ + kPollsUntilIdle) busy_logs_ = 0;
+  const uint64_t limit = options_.tail_cache_bytes + cache_growth();
+  while (table_.buffer.bytes() > limit && table_.buffer.chunk_count() > 1) {
     if (!may_drop_oldest()) return;
     for (Uid uid : table_.buffer.users_of_oldest()) {
       if (ReplicaLog* log = table_.find(uid)) log->forget_chunk(table_.buffer.oldest());
@@ -201,8 +209,9 @@ bool ShardStore::wants_checkpoint() const {
   // while a checkpoint runs.
   const uint64_t worth =
       std::max({kUsualInterval, checkpoint_.flushed_segments() * kBytesWorthAFlush,
-                checkpoint_.image_bytes() * 4});
-  const uint64_t share = options_.journal_max_bytes / (worth > kUsualInterval ? 5 : 8);
+                checkpoint_.image_bytes() * 4, cache_growth()});
+  const uint64_t parts = cache_growth() > kUsualInterval ? 3 : worth > kUsualInterval ? 5 : 8;
+  const uint64_t share = options_.journal_max_bytes / parts;
   const uint64_t enough = std::min({worth, share, kMostToRedo});
   const bool is_long = bytes_since_checkpoint_ >= std::max(options_.journal_file_bytes, enough) ||
                        (reaper_.forgotten() >= kForgottenWorthACheckpoint && !reaper_.has_dead());

@@ -12,7 +12,6 @@ namespace {
 constexpr uint64_t kJournalTicket = uint64_t{1} << 62;
 constexpr size_t kMaxItems = 8192;            // a round with more is full
 constexpr uint64_t kIdlePolls = 64;           // without work before a seal round is written
-constexpr uint64_t kPieceBytes = 256u << 10;  // entries of a replica worth a segment write
 
 }  // namespace
 
@@ -25,8 +24,7 @@ bool ShardStore::full() const {
 // when all of its entries are written, so at the cache's limit appends would stop for long. This
 // limit moves with every write. Chunks that are partly written take as much memory again.
 bool ShardStore::outruns_segments() const {
-  const uint64_t limit = (options_.tail_cache_bytes + options_.cache_overflow_bytes) / 16 * 7 +
-                         table_.buffer.tail_bytes();
+  const uint64_t limit = most_cached() / 16 * 7;
   return disk_.lanes()[static_cast<size_t>(DiskOp::Lane::kBackground)].open > 0 &&
          filer_.unwritten_bytes() > 0 && unsegmented_bytes() > limit &&
          unsegmented_bytes() - settled_bytes() > limit;
@@ -125,6 +123,7 @@ Result<RoundWrite> ShardStore::place_with_image() {
   }
   if (write.ok()) {
     in_flight_->image_shows = checkpoint_.shows();
+    busy_logs_ = checkpoint_.busy_logs();
     checkpoint_.end();
     return write;
   }
@@ -194,6 +193,7 @@ void ShardStore::finish_round(const DiskDone& done) {
     journal_.release(older_image_);
     ++figures_.checkpoints;
   }
+  if (flight.bytes >= options_.short_tail_limit()) last_busy_poll_ = polls_;
   ++figures_.rounds;
   figures_.round_bytes += flight.bytes;
   events_.push_back(RoundDurable{flight.number, std::move(flight.touched)});

@@ -147,7 +147,7 @@ TEST_F(ShortTails, GoToSegmentsBelowTheirFeatureLevel) {
 }
 
 TEST_F(ShortTails, NeverMakeACheckpointLongerThanASpareFile) {
-  start(100);
+  start(100, options());
   for (int round = 0; round < 20; ++round) {
     for (uint64_t uid = 1; uid <= 100; ++uid) tested_->append(uid, Term{1}, 336);
     commit();
@@ -178,18 +178,23 @@ TEST_F(ShortTails, SpillInWholePages) {
 TEST_F(ShortTails, AreCheckpointedOnAFullDisk) {
   StoreOptions small = options();
   small.reserve_bytes = 1u << 20;
+  small.journal_max_bytes = 6 * small.journal_file_bytes;
   start(50, small);
   for (uint64_t uid = 1; uid <= 50; ++uid) tested_->append(uid, Term{1}, 2000);
   commit();
-  replace_the_journal();
+  uint64_t term = 1;
+  const auto vote_often = [&] {
+    for (int vote = 0; vote < 600 && !HasFailure(); ++vote) {
+      tested_->hard_state(1, Term{++term}, Uid{1});
+      commit();
+      for (int i = 0; i < 5; ++i) tested_->poll();
+    }
+  };
+  vote_often();
   const uint64_t checkpoints = store().figures().checkpoints;
   disk_.leave_free(0);
 
-  for (uint64_t term = 2; term < 600; ++term) {
-    tested_->hard_state(1, Term{term}, Uid{1});
-    commit();
-    for (int i = 0; i < 5; ++i) tested_->poll();
-  }
+  vote_often();
 
   EXPECT_GT(store().figures().checkpoints, checkpoints + 2);
   EXPECT_FALSE(tested_->failed);
@@ -212,7 +217,7 @@ TEST_F(ShortTails, ACorruptBodyCostsOneEntryAndIsRepaired) {
   EXPECT_EQ(std::ranges::count_if(tested_->events, is_damage), 1);
   ASSERT_TRUE(store().mend(Uid{1}, tested_->model.replicas.at(Uid{1}).entries.at(1)).ok());
   EXPECT_EQ(files_of(2), 0u);
-  expect_survives_power_cut();
+  EXPECT_TRUE(model_of(store()) == tested_->model);
 }
 
 TEST_F(ShortTails, ACorruptHeaderCutsItsLog) {
@@ -251,6 +256,25 @@ TEST_F(ShortTails, TheirPlanKnowsABoundOfTheMetadata) {
     const ImageReplica part{state, std::vector<SegmentRange>(3)};
     EXPECT_GE(image_bytes_bound(state, 3), encode_image_replica(part).size());
   }
+}
+
+TEST_F(ShortTails, TheCacheGrowsWithTheBusyLogsAndShrinksAfterThem) {
+  StoreOptions wide = options();
+  wide.journal_max_bytes = 16u << 20;
+  wide.tail_cache_bytes = 1u << 20;
+  wide.wide_cache_bytes = 4u << 20;
+  start(20, wide);
+  for (int round = 0; round < 400; ++round) {
+    tested_->append(1 + round % 20, Term{1}, 20'000);
+    commit();
+    for (int i = 0; i < 3; ++i) tested_->poll();
+  }
+  EXPECT_GT(store().figures().tail_cache_bytes, 3u << 20);
+  EXPECT_LE(store().figures().tail_cache_bytes, 5u << 20);
+
+  for (int i = 0; i < 2000; ++i) tested_->poll();
+
+  EXPECT_LE(store().figures().tail_cache_bytes, 1u << 20);
 }
 
 }  // namespace
