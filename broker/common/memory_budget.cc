@@ -19,7 +19,6 @@ void apply_memory_budget(uint64_t budget, BrokerConfig& config) {
   lower(store.wide_cache_bytes, 4);
   lower(store.cache_overflow_bytes, 4);
   lower(store.read_bytes, 2);
-  lower(store.short_tails_bytes, 1);
   lower(config.max_deferred_bytes, 2,
         2 * kLargestMessageBytes);  // twice: for live appends and for catch-up
   lower(config.max_fetch_bytes, 2, 3 * kLargestMessageBytes);
@@ -37,6 +36,13 @@ void apply_memory_budget(uint64_t budget, BrokerConfig& config) {
   lower(config.rebuild_window_bytes, 1);
   // The receiver must flush before the sender's window is full.
   store.settled_bytes = std::min(store.settled_bytes, config.rebuild_window_bytes / 2);
+}
+
+void apply_container_limit(uint64_t limit, BrokerConfig& config) {
+  const KafkaConfig before = config.kafka;
+  apply_memory_budget(std::max(limit / 2, kMinMemoryBudget), config);
+  config.kafka.max_request_bytes = before.max_request_bytes;
+  config.kafka.max_in_flight_bytes = before.max_in_flight_bytes;
 }
 
 uint64_t max_unpacked_request_bytes(const BrokerConfig& config) {

@@ -235,6 +235,10 @@ Result<Settings> settings_from(const OptionValues& values) {
   apply_startup_settings(values, broker);
   broker.store.wide_cache_bytes = 256 * kMiB;
   apply_memory_budget(values.bytes("memory.budget"), broker);
+  if (const auto limit = usable_memory();
+      limit && (values.origin("memory.budget") == Origin::kDefault ||
+                values.bytes("memory.budget") > *limit))
+    apply_container_limit(*limit, broker);
   if (values.origin("tail.cache.bytes") != Origin::kDefault) {
     broker.store.tail_cache_bytes = values.bytes("tail.cache.bytes");
     broker.store.wide_cache_bytes = 0;

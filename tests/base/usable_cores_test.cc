@@ -25,5 +25,18 @@ TEST(CpuQuota, IsTheLowestOfAGroupAndItsAncestors) {
   std::filesystem::remove_all(root);
 }
 
+TEST(MemoryLimit, IsTheLowestOfAGroupAndItsAncestors) {
+  std::string root = testing::TempDir() + "cgroup-XXXXXX";
+  ASSERT_NE(mkdtemp(root.data()), nullptr);
+  std::filesystem::create_directories(root + "/pod/broker");
+  std::ofstream(root + "/pod/broker/memory.max") << "max\n";
+  std::ofstream(root + "/memory.limit_in_bytes") << "9223372036854771712\n";
+  EXPECT_EQ(memory_limit(root, "/pod/broker"), std::nullopt);
+
+  std::ofstream(root + "/pod/memory.max") << "536870912\n";
+  EXPECT_EQ(memory_limit(root, "/pod/broker"), 512U << 20);
+  std::filesystem::remove_all(root);
+}
+
 }  // namespace
 }  // namespace strandlog

@@ -41,5 +41,15 @@ TEST(MemoryBudget, OfTheSmallestSizeLeavesRoomForTheLargestMessageAndForARebuild
   EXPECT_GE(config.rebuild_window_bytes, 2 * config.store.settled_bytes);
 }
 
+TEST(MemoryBudget, AContainerShrinksCachesAndQueuesButNoRequest) {
+  BrokerConfig config;
+
+  apply_container_limit(512 * kOneMiB, config);
+
+  EXPECT_EQ(sum_of_limits(config), sum_of_limits(with_budget(256 * kOneMiB)));
+  EXPECT_EQ(config.kafka.max_request_bytes, BrokerConfig{}.kafka.max_request_bytes);
+  EXPECT_EQ(max_unpacked_request_bytes(config), BrokerConfig{}.max_unpacked_bytes);
+}
+
 }  // namespace
 }  // namespace strandlog::broker
