@@ -51,7 +51,7 @@ struct Leader {
   uint32_t check_ticks = 0;   ///< while quiet: since sessions were counted
   uint32_t steady_ticks = 0;  ///< since anything but a proposal stirred it
   bool quiet = false;
-  /// Since it was last quiet, only proposals came. Its appends tell followers to go on relying on
+  /// For a while, only proposals came. Its appends tell followers to go on relying on
   /// its session. A group with occasional writes can then sleep between them.
   bool is_steady = false;
   uint64_t read_round = 0;
@@ -193,6 +193,7 @@ class Group::Impl {
   bool has_sessions(const Leader& leader, const Liveness& liveness) const;
   void tick_busy(Leader& leader, const Liveness& liveness);
   bool is_settled(const Leader& leader, const Liveness& liveness) const;
+  static bool relies_on_session(const Leader& leader, const Progress& progress);
   void maybe_commit();
   void measure_lag(Progress& progress);
   /// Ends being quiet and tells everybody.

@@ -98,6 +98,10 @@ bool Group::Impl::is_settled(const Leader& leader, const Liveness& liveness) con
   return has_sessions(leader, liveness);
 }
 
+bool Group::Impl::relies_on_session(const Leader& leader, const Progress& progress) {
+  return leader.is_steady && progress.told_quiet && progress.pace() == Pace::kReplicate;
+}
+
 void Group::Impl::tick_leader(Leader& leader, const Liveness& liveness) {
   if (!leader.quiet) return tick_busy(leader, liveness);
   if (++leader.check_ticks < config_.election_ticks) return;
@@ -125,6 +129,11 @@ void Group::Impl::tick_busy(Leader& leader, const Liveness& liveness) {
   const uint32_t enough = kSettleHeartbeats * config_.heartbeat_ticks;
   leader.steady_ticks = std::min(leader.steady_ticks + 1, enough);
   if (leader.steady_ticks == enough && is_settled(leader, liveness)) return go_quiet(leader);
+  const bool has_only_proposals =
+      !leader.transfer && leader.reads.empty() && leader.waiting_reads.empty();
+  if (leader.steady_ticks == enough && has_only_proposals && committed_in_term() &&
+      has_sessions(leader, liveness))
+    leader.is_steady = true;
   if (++leader.heartbeat_ticks >= config_.heartbeat_ticks) {
     leader.heartbeat_ticks = 0;
     const bool checks = !is_mutant(Mutant::kNoPreVoteNoCheckQuorum);
@@ -132,8 +141,11 @@ void Group::Impl::tick_busy(Leader& leader, const Liveness& liveness) {
       mark<"raft 15: too few answers end a leadership">();
       return step_down();
     }
-    for (auto& [uid, progress] : leader.followers) progress.heartbeat_passed();
-    tell_all(leader);
+    for (auto& [uid, progress] : leader.followers) {
+      progress.heartbeat_passed();
+      // One that stops answering gets heartbeats again, and so the quorum check sees it.
+      progress.tell |= !relies_on_session(leader, progress) || progress.silent_ticks >= enough;
+    }
   }
 }
 

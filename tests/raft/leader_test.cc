@@ -247,7 +247,7 @@ TEST(GroupSend, ReplicaThatNeverAnswersGetsEmptyAppendsOnly) {
     group.accept(2, 1, 1);
   }
   const Lines lines = group.tick(4);
-  EXPECT_THAT(lines, Contains("1->3 t1 append prev=0/0 last=0 commit=0"));
+  EXPECT_THAT(lines, Contains("1->3 t1 append prev=0/0 last=0 commit=0 quiet"));
   EXPECT_THAT(lines, Contains(testing::HasSubstr("send ->3")).Times(0));
 
   EXPECT_THAT(group.accept(3, 0), Contains("send ->3 t1 prev=0/0 last=1 commit=1"));

@@ -229,5 +229,25 @@ TEST(GroupQuiet, RestartedLeaderIsNotWaitedFor) {
   EXPECT_EQ(group.group.role(), Role::kPreCandidate);
 }
 
+TEST(GroupQuiet, ABusyLeaderSendsNoHeartbeatsWhileItsAppendsAreAnswered) {
+  GroupTester group({});
+  make_quiet(group);
+  size_t heartbeats = 0;
+
+  for (uint64_t last = 2; last < 30; ++last) {
+    ASSERT_TRUE(group.group.propose().ok());
+    group.take();
+    for (const uint64_t uid : {2, 3}) group.group.sent(Uid{uid}, Index{last}, 10);
+    group.persist();
+    for (const uint64_t uid : {2, 3}) group.accept(uid, last - 1, last - 2);
+    heartbeats += group.tick().size();
+  }
+
+  EXPECT_EQ(heartbeats, 0u);
+  EXPECT_THAT(group.tick(5), Contains(testing::HasSubstr("1->2 t1 append")));
+  group.tick(10);
+  EXPECT_EQ(group.group.role(), Role::kFollower) << "its last append stayed unanswered";
+}
+
 }  // namespace
 }  // namespace strandlog::raft
