@@ -267,6 +267,7 @@ strandlog_library(broker
     replication/disk_patience.cc
     replication/log_applier.cc
     replication/log_snapshot.cc
+    replication/commit_list_sender.cc
     replication/peers.cc
     replication/raft_wire.cc
     replication/replica_receives.cc

@@ -301,6 +301,7 @@ void Shard::send() {
   announcement.lacking = repair_->cut_logs.lacking(kMostFaultyTold);
   peers_.flush(turn_.now, config_.heartbeat_ms, announcement);
   told_dropped_ = peers_.dropped();
+  raft_messages_ = peers_.raft_messages();
 }
 
 BrokerStage Shard::stage() const { return listeners_->admin.stage(); }

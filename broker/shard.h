@@ -166,6 +166,7 @@ class Shard {
 
   // ---- the loop's own state
   uint64_t& told_dropped_ = metrics_.counters[counter_name("peer_messages_dropped_total")];
+  uint64_t& raft_messages_ = metrics_.counters[counter_name("raft_messages_sent_total")];
   uint64_t& told_deferred_ =
       metrics_.counters[counter_name("deferred_bytes")];  ///< set in each turn
   Histogram& journal_write_us_ = metrics_.histograms[kJournalWriteHistogram];

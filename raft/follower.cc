@@ -99,6 +99,12 @@ void Group::Impl::on_append(const Message& message, const Append& append) {
   accept(message.from);
 }
 
+void Group::Impl::learn_commit(Term of_term, Index commit) {
+  if (!active_ || of_term != term()) return;
+  // What lies beyond may be another leader's.
+  advance_commit(std::min(commit, following_.verified));
+}
+
 void Group::Impl::take_entries(const Append& append) {
   if (append.last == append.prev) return;
   std::optional<Index> conflict = log_.first_conflict(append.prev, append.last, append.runs);

@@ -12,8 +12,8 @@
 namespace strandlog::raft {
 
 bool Output::empty() const {
-  return at_once.empty() && sends.empty() && snapshots.empty() && !hard_state && !install &&
-         !truncate_from && !append_first && after_write.empty() && reads.empty() &&
+  return at_once.empty() && sends.empty() && snapshots.empty() && notices.empty() && !hard_state &&
+         !install && !truncate_from && !append_first && after_write.empty() && reads.empty() &&
          !became_leader && !lost_leadership && !removed;
 }
 
@@ -180,6 +180,7 @@ Group::~Group() = default;
 
 void Group::tick(const Liveness& liveness) { impl_->tick(liveness); }
 void Group::step(const Message& message) { impl_->step(message); }
+void Group::learn_commit(Term term, Index commit) { impl_->learn_commit(term, commit); }
 Result<Index> Group::propose() { return impl_->propose(); }
 Result<Index> Group::change_membership(const MembershipChange& change) {
   return impl_->change_membership(change);

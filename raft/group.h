@@ -81,6 +81,16 @@ struct SnapshotSend {
   bool operator==(const SnapshotSend&) const = default;
 };
 
+/// A commit index without an append. It is not answered: the driver must deliver it to
+/// Group::learn_commit() for as long as the session with that broker stands.
+struct CommitNotice {
+  Uid to;
+  Term term;
+  Index commit;            ///< at most what that follower is known to have
+  bool is_urgent = false;  ///< somebody reads from that follower
+  bool operator==(const CommitNotice&) const = default;
+};
+
 /// What a leader is asked to change a configuration to.
 struct MembershipChange {
   Index seen;  ///< index of the configuration it starts from: compare and set
@@ -110,6 +120,7 @@ struct Output {
   std::optional<Membership> configuration;  ///< … and the one at its index, which carries it
   std::vector<Send> sends;                  ///< a leader's appends: safe before its own write
   std::vector<SnapshotSend> snapshots;
+  std::vector<CommitNotice> notices;
   std::vector<Message> after_write;   ///< votes and vote requests; never without hard_state
   Index commit;                       ///< never moves back
   std::optional<Term> became_leader;  ///< set once per won election
@@ -163,6 +174,8 @@ class Group {
   void tick(const Liveness& liveness);
   /// From a peer. Stale or misdirected messages change nothing.
   void step(const Message& message);
+  /// A CommitNotice. It is no sign of life, and changes nothing in another term.
+  void learn_commit(Term term, Index commit);
   /// Leader only (kNotLeader otherwise; kBusy while a transfer runs). The entry gets the returned
   /// index in the current term.
   Result<Index> propose();

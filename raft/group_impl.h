@@ -91,6 +91,7 @@ class Group::Impl {
   void go_on_with(const std::vector<Member>& left);
   void continue_alone();
   // follower.cc
+  void learn_commit(Term of_term, Index commit);
   void regain(const Append& found);
   bool recover(const Append& committed);
   bool recover_start(Index index, Term index_term);
@@ -211,6 +212,7 @@ class Group::Impl {
   /// Where an empty append to it stands; 0 when nothing known of it lies in the log.
   Index prev_to_tell(const Progress& progress) const;
   void tell(Leader& leader, Uid to, Progress& progress);
+  void tell_commit(Leader& leader, Uid to, Progress& progress);
   void tell_all(Leader& leader);
 
   // reads.cc

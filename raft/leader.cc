@@ -93,7 +93,8 @@ bool Group::Impl::is_settled(const Leader& leader, const Liveness& liveness) con
   if (!leader.reads.empty() || !leader.waiting_reads.empty()) return false;
   for (const auto& [uid, progress] : leader.followers) {
     if (!liveness.alive(progress.broker)) continue;
-    if (progress.match() != last || progress.known_commit != commit_) return false;
+    const Index will_know = std::max(progress.known_commit, progress.noticed_commit);
+    if (progress.match() != last || will_know != commit_) return false;
   }
   return has_sessions(leader, liveness);
 }
@@ -129,8 +130,9 @@ void Group::Impl::tick_busy(Leader& leader, const Liveness& liveness) {
   const uint32_t enough = kSettleHeartbeats * config_.heartbeat_ticks;
   leader.steady_ticks = std::min(leader.steady_ticks + 1, enough);
   if (leader.steady_ticks == enough && is_settled(leader, liveness)) return go_quiet(leader);
-  const bool has_only_proposals =
-      !leader.transfer && leader.reads.empty() && leader.waiting_reads.empty();
+  // A learner shows by its answers to heartbeats that it keeps up.
+  const bool has_only_proposals = !leader.transfer && leader.reads.empty() &&
+                                  leader.waiting_reads.empty() && membership().learners.empty();
   if (leader.steady_ticks == enough && has_only_proposals && committed_in_term() &&
       has_sessions(leader, liveness))
     leader.is_steady = true;
@@ -207,6 +209,7 @@ void Group::Impl::on_append_answer(const Message& message, const AppendAnswer& a
   if (answer.accepted && answer.match > log_.last()) return;  // no entry of ours
   progress.silent_ticks = 0;
   progress.defers_commit = answer.defers_commit;
+  progress.takes_notices = answer.takes_notices;
   progress.known_commit = std::max(progress.known_commit, std::min(answer.commit, commit_));
   progress.told_commit = std::max(progress.told_commit, progress.known_commit);
   // A round this leader never began confirms nothing.
@@ -261,7 +264,9 @@ void Group::Impl::advance_transfer(Leader& leader) {
   mark<"raft 14: a transfer's target has caught up">();
   leader.transfer->fired = true;
   // A deferred notice would be stale once the target has raised its term.
-  if (Progress& progress = target->second; progress.defers_commit && progress.told_commit < commit_)
+  if (Progress& progress = target->second;
+      (progress.defers_commit && progress.told_commit < commit_) ||
+      progress.known_commit < progress.noticed_commit)
     tell(leader, target->first, progress);
   send_now(leader.transfer->target, TimeoutNow{});
 }

@@ -56,6 +56,8 @@ struct AppendAnswer {
   /// Nobody reads from this follower, so a new commit index can wait for the next append or tick.
   /// Its driver sets this.
   bool defers_commit = false;
+  /// Its driver takes a CommitNotice, and sets this.
+  bool takes_notices = false;
   bool operator==(const AppendAnswer&) const = default;
 };
 

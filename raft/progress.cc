@@ -155,6 +155,7 @@ void Progress::to_probe(Index next) {
   clear_flight();
   pace_ = Pace::kProbe;
   told_commit = known_commit;
+  noticed_commit = {};
   next_ = std::max(next, match_.plus(1));
 }
 

@@ -85,6 +85,8 @@ class Progress {
   uint32_t commits_told = 0;   ///< in this tick, by appends that had nothing else to say
   bool defers_commit = false;  ///< as its last answer says
   bool has_ticked = false;     ///< since the last append with entries
+  bool takes_notices = false;  ///< as its last answer says
+  Index noticed_commit;        ///< of the last CommitNotice in this session
   Index known_commit;          ///< as its answers say
   uint64_t read_round = 0;     ///< newest it echoed in this term
 

@@ -41,7 +41,7 @@ void Group::Impl::fill_send(Leader& leader, Uid to, Progress& progress) {
     if (is_behind && !can_wait && !progress.asked() &&
         progress.commits_told < kCommitsToldPerTick) {
       ++progress.commits_told;
-      progress.tell = true;
+      tell_commit(leader, to, progress);
     }
     return;
   }
@@ -98,6 +98,16 @@ void Group::Impl::tell(Leader& leader, Uid to, Progress& progress) {
                       .read_round = leader.read_round,
                       .quiet = leader.is_steady});
   progress.told_quiet = leader.is_steady;
+}
+
+void Group::Impl::tell_commit(Leader& leader, Uid to, Progress& progress) {
+  if (progress.tell || !progress.takes_notices || !relies_on_session(leader, progress)) {
+    progress.tell = true;
+    return;
+  }
+  mark<"raft: a commit index goes out as a notice">();
+  progress.told_commit = progress.noticed_commit = std::min(commit_, progress.match());
+  out_.notices.push_back({to, term(), progress.noticed_commit, !progress.defers_commit});
 }
 
 void Group::Impl::tell_all(Leader& leader) {

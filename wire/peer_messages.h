@@ -43,7 +43,24 @@ struct RaftMessage {
   /// what is known of producers there. kEntries: those from `prev` + 1 to `last`.
   uint32_t frames = 0;
   bool defers_commit = false;  ///< kAppendAnswer: as in raft::AppendAnswer
+  bool takes_notices = false;  ///< the same
   bool operator==(const RaftMessage&) const = default;
+};
+
+/// The commit index of the receiver's replica `to`, as its leader in `term` knows it.
+struct CommitNotice {
+  Uid to;
+  Term term;
+  Index commit;
+  bool operator==(const CommitNotice&) const = default;
+};
+
+/// Its sender repeats the notices until PeerMessage::commits_seen has reached `number`.
+struct CommitList {
+  uint64_t number = 0;   ///< rises within a boot
+  uint64_t follows = 0;  ///< the list before it; 0: no earlier list is unacknowledged
+  std::vector<CommitNotice> notices = {};
+  bool operator==(const CommitList&) const = default;
 };
 
 /// Who leads what, told to every broker; the higher term wins.
@@ -222,6 +239,8 @@ struct PeerMessage {
   /// With `faulty`: the sender knew the receiver's process before and after these fell silent.
   std::vector<StoreId> outlived = {};
   std::vector<SurvivorReport> survivors = {};
+  std::optional<CommitList> commits = {};  ///< only for replicas that have sent `takes_notices`
+  uint64_t commits_seen = 0;  ///< the last list of `to_boot` that followed without a gap
   bool operator==(const PeerMessage&) const = default;
 };
 

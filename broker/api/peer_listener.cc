@@ -135,6 +135,8 @@ void PeerListener::route_contents(const wire::PeerMessage& message,
       mending_.on_entries(message.from, raft, own);
     }
   }
+  peers_.note_commit_lists(message);
+  if (message.commits) replicas_.receive(message.from, *message.commits);
   for (const auto& notice : message.leaders) locator_.hear_of_leader(notice);
   if (!message.leaders.empty()) relay_notices(message);
   for (const auto& report : message.replicas) control_.on_report(report);

@@ -91,6 +91,8 @@ inline constexpr StatusMetric kStatusMetrics[] = {
      "Appends from leaders that were dropped because too many were waiting."},
     {"appends_refused_total", "appends_refused_total",
      "Appends from leaders that were refused for lack of disk space."},
+    {"raft_messages_sent_total", "raft_messages_sent_total",
+     "Raft messages to other brokers. A list of commit indexes counts as one."},
     {"peer_messages_dropped_total", "peer_messages_dropped_total",
      "Messages to other brokers that were dropped because the link was full."},
     {"peer_messages_refused_total", "peer_messages_refused_total",

@@ -78,6 +78,31 @@ void Peers::raft(BrokerId to, wire::RaftMessage message) {
   control_box(found->second).raft.push_back(std::move(message));
 }
 
+void Peers::commit(BrokerId to, const wire::CommitNotice& notice, bool at_once) {
+  const auto found = peers_.find(to);
+  if (found == peers_.end()) return;
+  found->second.commits.add(notice);
+  found->second.answer_now |= at_once;
+}
+
+void Peers::tick(const std::function<bool(BrokerId)>& has_session) {
+  for (auto& [id, peer] : peers_) {
+    if (!has_session(id)) peer.commits.clear();
+    peer.commits.tick();
+    peer.answer_now |= peer.commits.has_due();
+  }
+}
+
+void Peers::note_commit_lists(const wire::PeerMessage& message) {
+  const auto found = peers_.find(message.from);
+  if (found == peers_.end()) return;
+  Peer& peer = found->second;
+  peer.commits.on_acknowledged(message.commits_seen);
+  const auto& list = message.commits;
+  if (list && (list->follows == 0 || list->follows == peer.commits_seen))
+    peer.commits_seen = std::max(peer.commits_seen, list->number);
+}
+
 Peers::Outbox& Peers::control_box(Peer& peer) {
   auto& boxes = peer.control_boxes;
   bool full =
@@ -191,6 +216,7 @@ wire::PeerMessage Peers::envelope(const Peer* peer, const Announcement& announce
     message.to_boot = peer->boot_id;
     message.heard_at = peer->sent_at;
     message.compared = peer->compared;
+    message.commits_seen = peer->commits_seen;
     if (auto known = remembered_.find(peer->store); known != remembered_.end()) {
       message.known = known->second;
     }
@@ -201,6 +227,7 @@ wire::PeerMessage Peers::envelope(const Peer* peer, const Announcement& announce
 }
 
 void Peers::transmit(LinkId link, wire::PeerMessage&& message, Outbox&& box) {
+  raft_messages_ += box.raft.size() + (message.commits ? 1 : 0);
   message.raft = std::move(box.raft);
   message.leaders = std::move(box.leaders);
   message.replicas = std::move(box.replicas);
@@ -243,6 +270,7 @@ void Peers::flush(Time now, int64_t heartbeat_ms, const Announcement& announceme
     if (peer.control_boxes.empty()) peer.control_boxes.emplace_back();
     for (Outbox& box : std::exchange(peer.control_boxes, {})) {
       wire::PeerMessage message = envelope(&peer, announcement, now);
+      if (peer.commits.has_due() && !announcement.outcast) message.commits = peer.commits.take();
       if (due) {
         message.faulty = announcement.faulty;
         message.damaged = announcement.damaged;
@@ -317,6 +345,7 @@ Peers::Verdict Peers::judge(const wire::PeerMessage& message, const ClusterId& c
   bool knows_us = message.to_boot == self_.boot_id;  // and said so with all that it remembers
   bool now_compared = knows_us && (new_boot || !peer.compared);
   peer.boot_id = message.boot_id;
+  if (new_boot) peer.commits_seen = 0;
   peer.sent_at = new_boot ? message.sent_at : std::max(peer.sent_at, message.sent_at);
   const Time lived_at = knows_us ? message.heard_at : Time{};
   peer.lived_at = new_boot ? lived_at : std::max(peer.lived_at, lived_at);

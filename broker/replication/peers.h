@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "broker/replication/commit_list_sender.h"
 #include "wire/messages.h"
 
 namespace strandlog::broker {
@@ -72,6 +73,10 @@ class Peers {
   /// What flush() then cannot hand over (dropped()) is lost as on a network: the leader sends it
   /// again.
   bool append(BrokerId to, wire::RaftMessage message, std::vector<Bytes> frames);
+  /// Goes with the next message on the control lane, which a heartbeat bounds. `at_once` makes one.
+  void commit(BrokerId to, const wire::CommitNotice& notice, bool at_once);
+  /// Repeats unacknowledged commit lists, and drops those of brokers without a session.
+  void tick(const std::function<bool(BrokerId)>& has_session);
   void leaders(const std::vector<wire::LeaderNotice>& notices);  ///< to everyone
   void leaders(BrokerId to, std::vector<wire::LeaderNotice> notices);
   void report(BrokerId to, wire::ReplicaReport report);
@@ -101,6 +106,8 @@ class Peers {
   /// nothing new of a store: that is trust()'s. A session needs a sender that has compared what is
   /// remembered of its store here with what it has: only it can tell whether it is an older copy.
   Verdict judge(const wire::PeerMessage& message, const ClusterId& cluster, std::string& why);
+  /// Takes the message's commit list and its acknowledgement of ours. After judge().
+  void note_commit_lists(const wire::PeerMessage& message);
   /// Whether it comes from another process than the one that speaks for this broker so far.
   bool is_another_boot(const wire::PeerMessage& message) const;
   /// When the process that speaks for this broker was alive for certain, by the clock here: it
@@ -121,6 +128,8 @@ class Peers {
   void remind(LinkId link, const wire::PeerMessage& refused, const ClusterId& cluster, Place place);
   /// Messages that the transport did not take, ever.
   uint64_t dropped() const { return dropped_; }
+  /// Raft messages and commit lists that were sent, ever.
+  uint64_t raft_messages() const { return raft_messages_; }
   /// The broker whose link this is; none for seeds and unknown links.
   std::optional<BrokerId> broker_of(LinkId link) const;
 
@@ -167,6 +176,8 @@ class Peers {
     bool answer_now = false;
     Time last_sent{-1'000'000'000};
     std::vector<Outbox> control_boxes, bulk_boxes, forward_boxes;
+    CommitListSender commits;
+    uint64_t commits_seen = 0;  ///< of `boot_id`
   };
   struct Seed {
     LinkId link;
@@ -191,6 +202,7 @@ class Peers {
   std::map<StoreId, wire::RememberedStore> remembered_;
   Changed changed_ = Changed::kNothing;
   uint64_t dropped_ = 0;
+  uint64_t raft_messages_ = 0;
 };
 
 }  // namespace strandlog::broker

@@ -34,6 +34,7 @@ struct Flatten {
     out.accepted = m.accepted;
     out.match = m.match;
     out.defers_commit = m.defers_commit;
+    out.takes_notices = m.takes_notices;
     out.prev = m.prev;
     out.hint = m.hint;
     out.hint_term = m.hint_term;
@@ -63,8 +64,9 @@ raft::Body body_of(const wire::RaftMessage& m) {
     case Kind::kAppend:
       return raft::Append{m.prev, m.prev_term, m.last, {}, m.commit, m.read_round, m.quiet};
     case Kind::kAppendAnswer:
-      return raft::AppendAnswer{m.accepted,  m.match,  m.prev,       m.hint,
-                                m.hint_term, m.commit, m.read_round, m.defers_commit};
+      return raft::AppendAnswer{m.accepted,   m.match,         m.prev,
+                                m.hint,       m.hint_term,     m.commit,
+                                m.read_round, m.defers_commit, m.takes_notices};
     case Kind::kSnapshotOffer:
       return raft::SnapshotOffer{m.last, m.last_term};
     case Kind::kTimeoutNow:

@@ -132,6 +132,18 @@ void Replicas::receive(BrokerId from, const wire::RaftMessage& message,
   if (append && !goes_on(*replica, *append, frames)) store_.hurry(message.to);
 }
 
+void Replicas::receive(BrokerId from, const wire::CommitList& list) {
+  for (const wire::CommitNotice& notice : list.notices) {
+    Replica* replica = find(notice.to);
+    if (replica == nullptr || !in_service(*replica)) continue;
+    const raft::Member* leader = replica->group->membership().find(replica->group->leader());
+    if (leader == nullptr || leader->broker != from) continue;
+    replica->group->learn_commit(notice.term, notice.commit);
+    replica->hear_of_commit(replica->group->commit(), now_);
+    take_one(*replica);
+  }
+}
+
 bool Replicas::regain(Replica& replica, const Bytes& run) {
   if (!in_service(replica)) return false;
   const std::vector<Bytes> frames = {run};

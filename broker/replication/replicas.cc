@@ -324,6 +324,7 @@ void Replicas::gave_up_leadership(Replica& replica) {
 void Replicas::tick() {
   ++ticks_;
   host_.tick();
+  has_ticked_ = true;
   expire_offers();
 }
 
@@ -403,6 +404,9 @@ std::vector<ReplicaEvent> Replicas::settle(Time now) {
       if (Replica* replica = find(uid)) carry_out(*replica, output, nullptr);
     }
   }
+  // After the groups, so that one list has all notices of a tick.
+  if (std::exchange(has_ticked_, false))
+    peers_.tick([this](BrokerId broker) { return host_.alive(broker); });
   trim_committed();
   for (const ReplicaEvent& event : events_) {
     Replica* replica = find(event.uid);
@@ -462,6 +466,10 @@ void Replicas::carry_out(Replica& replica, const raft::Output& output, const Rec
   for (const auto& send : output.sends) begin_send(replica, send);
   if (!in_service(replica)) return;  // a Send may have found damage
   for (const auto& snapshot : output.snapshots) offer_start(replica, snapshot);
+  for (const raft::CommitNotice& notice : output.notices) {
+    if (const auto broker = broker_of(replica, notice.to))
+      peers_.commit(*broker, {notice.to, notice.term, notice.commit}, notice.is_urgent);
+  }
   for (const auto& message : output.after_write) hold_or_dispatch(replica, message);
   if (output.commit > replica.commit) {
     replica.commit = output.commit;

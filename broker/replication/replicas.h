@@ -175,6 +175,7 @@ class Replicas {
   Result<Index> change_membership(Replica& replica, const raft::MembershipChange& change);
   /// A Raft message from `from`'s present session, with the frames of its entries.
   void receive(BrokerId from, const wire::RaftMessage& message, const std::vector<Bytes>& frames);
+  void receive(BrokerId from, const wire::CommitList& list);
   /// Whether a majority has these entries already: they are written once, to their segment.
   bool is_settled(const wire::RaftMessage& append, const std::vector<Bytes>& frames) const;
   /// Of an append that has to wait for room: its leader lives, and is answered for what is durable.
@@ -346,6 +347,7 @@ class Replicas {
   uint64_t appends_refused_ = 0;
   uint64_t copied_bytes_ = 0;
   uint64_t ticks_ = 0;
+  bool has_ticked_ = false;  ///< since the last settle()
   struct {
     uint64_t since = 0, last = 0;  ///< ticks_
   } short_of_room_;

@@ -67,6 +67,7 @@ strandlog_test(broker_test
     partition/trim_request_test.cc
     repair/scrub_test.cc
     replication/backlog_test.cc
+    replication/commit_list_sender_test.cc
     replication/disk_patience_test.cc
     replication/log_start_test.cc
     replication/membership_test.cc

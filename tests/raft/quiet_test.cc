@@ -249,5 +249,51 @@ TEST(GroupQuiet, ABusyLeaderSendsNoHeartbeatsWhileItsAppendsAreAnswered) {
   EXPECT_EQ(group.group.role(), Role::kFollower) << "its last append stayed unanswered";
 }
 
+TEST(GroupQuiet, ACommitGoesOutAsANoticeThatNeedsNoAnswer) {
+  GroupTester group({});
+  make_quiet(group);
+  ASSERT_TRUE(group.group.propose().ok());
+  group.take();
+  for (const uint64_t uid : {2, 3}) group.group.sent(Uid{uid}, Index{2}, 10);
+  group.persist();
+  AppendAnswer answer;
+  answer.accepted = answer.defers_commit = answer.takes_notices = true;
+  answer.match = Index{2};
+  answer.commit = Index{1};
+  for (const uint64_t uid : {2, 3}) group.receive(uid, 1, answer);
+
+  group.tick();
+
+  EXPECT_THAT(group.out.at_once, IsEmpty());
+  EXPECT_THAT(group.out.notices, ElementsAre(CommitNotice{Uid{2}, Term{1}, Index{2}},
+                                             CommitNotice{Uid{3}, Term{1}, Index{2}}));
+  EXPECT_THAT(group.tick(50), IsEmpty());
+  EXPECT_TRUE(group.group.quiet());
+}
+
+TEST(GroupQuiet, ANoticeCommitsOnlyWhatItsLeaderHasVerified) {
+  GroupTester group({.log = {1, 1, 1}});
+  group.receive(2, 2, append_of(2, 1, {}, 0, 0, true));
+
+  group.group.learn_commit(Term{1}, Index{1});
+  EXPECT_EQ(group.group.commit(), Index{0});
+  group.group.learn_commit(Term{2}, Index{3});
+  EXPECT_EQ(group.group.commit(), Index{2});
+}
+
+TEST(GroupQuiet, ALearnerThatAnswersLateStillGetsToProveThatItKeepsUp) {
+  GroupTester group({.learners = {4}});
+  group.elect();
+  for (int i = 0; i < 8; ++i) {
+    for (const uint64_t uid : {2, 3}) group.accept(uid, 1, 1);
+    group.tick();
+    group.answer_sends();
+  }
+
+  group.accept(4, 1, 1);
+
+  EXPECT_THAT(group.tick(2), Contains(testing::HasSubstr("1->4 t1 append")));
+}
+
 }  // namespace
 }  // namespace strandlog::raft

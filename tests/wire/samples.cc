@@ -456,6 +456,8 @@ std::vector<PeerMessage> sample_peer_messages() {
   full.disk = DiskReport{1200, true, kBig};
   full.outlived = {uuid<StoreId>(5), uuid<StoreId>(6)};
   full.survivors = {{{uuid<TopicId>(1), 2}, 3, {4}, {5}, {6}}};
+  full.commits = CommitList{7, 6, {{Uid{8}, Term{9}, Index{10}}}};
+  full.commits_seen = 11;
   full.links = LinkReport{{BrokerId{1}, BrokerId{3}}, true};
   full.response = "response";
   full.to_store = uuid<StoreId>(7);
