@@ -161,6 +161,7 @@ strandlog_library(broker
     kafka/connection.cc
     kafka/fetch_api.cc
     kafka/fetch_session.cc
+    kafka/implicit_session.cc
     kafka/framed_stream.cc
     kafka/groups_api.cc
     kafka/late_requests.cc

@@ -13,10 +13,17 @@ int32_t next_number(int32_t number) { return number == INT32_MAX ? 1 : number + 
 kafka::ErrorCode KafkaFetchSession::expand(kafka::FetchRequest& request, int16_t version) {
   using enum kafka::ErrorCode;
   const bool uses_ids = version >= kafka::FetchRequest::kApi.first_version_with_ids;
-  if (request.session_epoch == kOpeningEpoch || request.session_epoch == kClosingEpoch) {
+  if (request.session_epoch == kClosingEpoch) {
+    if (id_ != 0 || uses_topic_ids_ != uses_ids) close();
+    uses_topic_ids_ = uses_ids;
+    request.forgotten.clear();
+    if (!implicit_.reduce(request)) native_id_ = 0;
+    return kNone;
+  }
+  if (request.session_epoch == kOpeningEpoch) {
     close();
     request.forgotten.clear();
-    if (request.session_epoch == kClosingEpoch || !update(request)) {
+    if (!update(request)) {
       close();
       return kNone;
     }
@@ -52,8 +59,10 @@ std::optional<KafkaFetchSession::Entries::iterator> KafkaFetchSession::find(std:
 
 const kafka::FetchRequest::Partition* KafkaFetchSession::set_parked(
     const wire::TopicPartition& where, std::string_view topic, bool is_parked) {
-  const auto found = find(uses_topic_ids_ ? text_of(where.topic.bytes) : topic,
-                          static_cast<int32_t>(where.partition));
+  if (uses_topic_ids_) topic = text_of(where.topic.bytes);
+  const auto index = static_cast<int32_t>(where.partition);
+  if (implicit_.is_open()) return implicit_.set_parked(topic, index, is_parked);
+  const auto found = find(topic, index);
   if (!found) return nullptr;
   Entries& to = is_parked ? parked_ : order_;
   to.splice(to.end(), (*found)->is_parked ? parked_ : order_, *found);
@@ -62,6 +71,7 @@ const kafka::FetchRequest::Partition* KafkaFetchSession::set_parked(
 }
 
 void KafkaFetchSession::unpark_all() {
+  implicit_.unpark_all();
   for (Entry& entry : parked_) entry.is_parked = false;
   order_.splice(order_.begin(), parked_);
   native_id_ = 0;
@@ -100,6 +110,7 @@ bool KafkaFetchSession::update(const kafka::FetchRequest& request) {
 }
 
 void KafkaFetchSession::shrink(kafka::FetchResponse& response) {
+  if (implicit_.is_open()) return implicit_.complete(response);
   if (topics_.empty()) close();
   response.session_id = id_;
   if (id_ == 0) return;
@@ -125,6 +136,7 @@ bool KafkaFetchSession::is_news(std::string_view topic,
 }
 
 void KafkaFetchSession::close() {
+  implicit_.close();
   unpark_all();
   pool_.partitions -= order_.size();
   topics_.clear();

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/kafka/implicit_session.h"
 #include "wire/kafka/messages.h"
 #include "wire/topic_partition.h"
 
@@ -27,17 +28,21 @@ struct WokenPartition {
 /// another connection gets FETCH_SESSION_ID_NOT_FOUND, and starts a new one.
 ///
 /// Partitions that FetchSessions has parked are left out of the requests that this class completes.
+/// ImplicitFetchSession does the same for a client that asks for no session.
 class KafkaFetchSession {
  public:
   /// What the sessions of a broker share.
   struct Pool {
     size_t partitions = 0;
+    size_t implicit_slots = 0;
     int32_t last_id = 0;
   };
 
   /// A session that would take `pool` beyond `max_partitions` is not opened, or is closed.
   KafkaFetchSession(Pool& pool, size_t max_partitions)
-      : pool_(pool), max_partitions_(max_partitions) {}
+      : pool_(pool),
+        max_partitions_(max_partitions),
+        implicit_(pool.implicit_slots, 4 * max_partitions) {}
   KafkaFetchSession(const KafkaFetchSession&) = delete;
   KafkaFetchSession& operator=(const KafkaFetchSession&) = delete;
   ~KafkaFetchSession() { close(); }
@@ -47,7 +52,7 @@ class KafkaFetchSession {
   kafka::ErrorCode expand(kafka::FetchRequest& request, int16_t version);
   /// Call it with the response to the last expand(). It removes what the client knows.
   void shrink(kafka::FetchResponse& response);
-  bool is_open() const { return id_ != 0; }
+  bool is_open() const { return id_ != 0 || implicit_.is_open(); }
   /// The partitions that are not parked.
   size_t active() const { return order_.size(); }
 
@@ -80,6 +85,7 @@ class KafkaFetchSession {
 
   Pool& pool_;
   size_t max_partitions_;
+  ImplicitFetchSession implicit_;
   int32_t id_ = 0;  ///< 0: there is no session
   int32_t next_epoch_ = 0;
   bool uses_topic_ids_ = false;

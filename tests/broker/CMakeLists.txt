@@ -51,6 +51,7 @@ strandlog_test(broker_test
     daemon/heap_trimmer_test.cc
     ${PROJECT_SOURCE_DIR}/broker/daemon/heap_trimmer.cc
     kafka/fetch_session_test.cc
+    kafka/implicit_session_test.cc
     kafka/late_requests_test.cc
     kafka/served_batches_test.cc
     link/copy_test.cc

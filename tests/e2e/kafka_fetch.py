@@ -122,7 +122,16 @@ def test_a_session_agrees_with_complete_fetches():
         partitions = [one for topic in response["topics"] for one in topic["partitions"]]
         return response["session_id"], {one["index"]: one for one in partitions}
 
-    with c.Cluster(1) as k, wire.Connection(k, 1) as consumer, wire.Connection(k, 1) as other:
+    def fetch_singly(offsets):
+        """Such small requests get no implicit session."""
+        return {index: fetch(other, {index: at}, session_epoch=-1)[1][index] for index, at in offsets.items()}
+
+    with (
+        c.Cluster(1) as k,
+        wire.Connection(k, 1) as consumer,
+        wire.Connection(k, 1) as sessionless,
+        wire.Connection(k, 1) as other,
+    ):
         k.on_cluster("topic", "create", "t", "-p", "12")
         produce(other, range(12), batch(b"first"))
         topic_id = table.call(other, "Metadata", topics=[{"name": "t"}])["topics"][0]["id"]
@@ -146,12 +155,15 @@ def test_a_session_agrees_with_complete_fetches():
                     consumer, changed, session_id=session, session_epoch=epoch, forgotten=forgotten
                 )
                 known |= news
-                c.require(known == fetch(other, positions, session_epoch=-1)[1], (version, epoch, news))
+                c.require(known == fetch_singly(positions), (version, epoch, news))
+                shuffled = dict(dice.sample(list(positions.items()), len(positions)))
+                complete = fetch(sessionless, shuffled, session_epoch=-1)[1]
+                c.require(complete == known and list(complete) == list(shuffled), (version, epoch, complete))
                 changed = {index: one["high_watermark"] for index, one in news.items() if one["records"]}
                 for one in news.values():
                     one["records"] = b""
             parked = k.counters(1)["fetch_parked_partitions"]
-            c.require(parked == len(positions) - len(changed), f"{parked} partitions are parked")
+            c.require(parked >= 2 * (len(positions) - len(changed)), f"{parked} partitions are parked")
 
 
 if __name__ == "__main__":
