@@ -275,8 +275,14 @@ void Catalog::apply_one(const wire::catalog::ReplicaCreated& command) {
   }
 }
 
+uint64_t Catalog::replica_count(BrokerId broker) const {
+  const auto found = replica_counts_.find(broker);
+  return found == replica_counts_.end() ? 0 : found->second;
+}
+
 void Catalog::index(const wire::TopicPartition& where, const CatalogPartition& partition) {
   by_creation_.emplace(partition.creation, where);
+  for (const auto& replica : partition.replicas) ++replica_counts_[replica.broker];
   if (!partition.created) creating_.insert(where);
   note_recovery(where, partition);
 }
@@ -285,6 +291,7 @@ void Catalog::unindex(const wire::TopicPartition& where, const CatalogPartition&
   auto at = by_creation_.lower_bound(partition.creation);
   while (at->second != where) ++at;
   by_creation_.erase(at);
+  for (const auto& replica : partition.replicas) --replica_counts_[replica.broker];
   creating_.erase(where);
   recovering_.erase(where);
 }
@@ -356,6 +363,10 @@ void Catalog::apply_one(const wire::GroupMembers& command) {
 void Catalog::take_voters(const wire::GroupMembers& command, CatalogPartition& partition) {
   partition.configuration = command.configuration;
   std::vector<wire::CatalogReplica> before = std::exchange(partition.replicas, command.voters);
+  if (command.where != kCatalogPartition) {
+    for (const auto& replica : before) --replica_counts_[replica.broker];
+    for (const auto& replica : partition.replicas) ++replica_counts_[replica.broker];
+  }
   for (const auto& replica : before) {
     if (partition.find(replica.uid) == nullptr) doom(command.where.topic, replica);
   }

@@ -143,6 +143,7 @@ struct CatalogChanges {
   std::set<std::pair<TopicId, wire::CatalogReplica>> tombstones;
   AccessChanges access;
   std::set<wire::ConfigEntity> configs;
+  std::vector<GroupId> ended_groups;  ///< of purged topics
 
   void add_whole(const CatalogTopic& topic);
 };
@@ -211,6 +212,10 @@ class Catalog {
   bool names(BrokerId broker) const;
   /// Of all topics.
   size_t partition_count() const { return by_creation_.size(); }
+  /// The voters that the broker has in all topics.
+  uint64_t replica_count(BrokerId broker) const;
+  /// The partitions of all topics by their creation numbers, so the newest is last.
+  const std::multimap<uint64_t, wire::TopicPartition>& by_creation() const { return by_creation_; }
   /// Partitions that wait for some of their first replicas.
   const std::set<wire::TopicPartition>& creating() const { return creating_; }
   /// Where a replica is on its way.
@@ -308,6 +313,7 @@ class Catalog {
   std::set<wire::TopicPartition> creating_;
   std::set<wire::TopicPartition> recovering_;
   std::multimap<uint64_t, wire::TopicPartition> by_creation_;
+  std::map<BrokerId, uint64_t> replica_counts_;
   std::map<TopicId, Tombstone> tombstones_;
   std::set<StoreId> removed_;
   std::set<StoreId> written_off_;

@@ -74,6 +74,7 @@ void Catalog::purge_topic(const TopicId& id) {
     for (const auto& replica : partition.replicas) doom(id, replica);
     if (partition.move) doom(id, partition.move->to);
     changes_.partitions.insert({id, number});
+    changes_.ended_groups.push_back(partition.group);
   }
 }
 

@@ -24,6 +24,8 @@ class Leaders {
     bool ended = notice.term == known.term && notice.leader == Uid{} &&
                  notice.broker == known.broker && known.leader != Uid{};
     if (!news && !ended) return false;
+    count(known, -1);
+    count(notice, 1);
     known = notice;
     return true;
   }
@@ -41,7 +43,7 @@ class Leaders {
     return find(group) && found != heard_at_.end() ? found->second : Time{-1'000'000'000};
   }
   void forget(const GroupId& group) {
-    known_.erase(group);
+    if (const auto known = known_.extract(group)) count(known.mapped(), -1);
     heard_at_.erase(group);
   }
   const wire::LeaderNotice* find(const GroupId& group) const {
@@ -53,18 +55,33 @@ class Leaders {
     auto found = known_.find(group);
     return found == known_.end() ? Term{} : found->second.term;
   }
+  /// The number of groups that the broker leads.
+  int64_t led_by(BrokerId broker) const {
+    const auto found = counts_.find(broker);
+    return found == counts_.end() ? 0 : found->second;
+  }
   const std::map<GroupId, wire::LeaderNotice>& all() const { return known_; }
 
   /// Time for keep_only(): kMostNew groups have come.
   bool crowded() const { return known_.size() >= kept_ + kMostNew; }
   template <class IsGroup>
   void keep_only(IsGroup is_group) {
-    std::erase_if(known_, [&](const auto& entry) { return !is_group(entry.first); });
+    std::erase_if(known_, [&](const auto& entry) {
+      if (is_group(entry.first)) return false;
+      count(entry.second, -1);
+      return true;
+    });
     std::erase_if(heard_at_, [&](const auto& entry) { return !known_.contains(entry.first); });
     kept_ = known_.size();
   }
 
  private:
+  void count(const wire::LeaderNotice& notice, int change) {
+    if (notice.leader != Uid{} && (counts_[notice.broker] += change) == 0)
+      counts_.erase(notice.broker);
+  }
+
+  std::map<BrokerId, int64_t> counts_;
   std::map<GroupId, wire::LeaderNotice> known_;
   std::unordered_map<GroupId, Time> heard_at_;  // order never escapes
   size_t kept_ = 0;

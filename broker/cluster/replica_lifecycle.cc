@@ -41,6 +41,7 @@ void ReplicaLifecycle::reconcile(const CatalogChanges& changes) {
   for (const TopicId& id : changes.topics) {
     if (const CatalogTopic* topic = catalog_.stored_topic(id)) note_deletion(*topic);
   }
+  for (const GroupId& group : changes.ended_groups) leaders_.forget(group);
   for (const auto& [topic, replica] : changes.tombstones) watched_.insert(replica.uid);
   destroy_deleted();
   follow_cluster();

@@ -9,6 +9,7 @@
 namespace strandlog::broker {
 namespace {
 constexpr size_t kMaxPartitionsOfOlderBrokers = 10'000;
+constexpr size_t kNewestPartitions = 256;  // which may be created, and not elected yet
 }  // namespace
 
 // Those that take replicas, with the number that each of them has.
@@ -17,14 +18,7 @@ std::map<BrokerId, uint64_t> PartitionPlanner::live_brokers() const {
   for (const auto& [id, broker] : catalog_.brokers()) {
     if (health_.is_reachable(id) && broker.wanted == wire::Wanted::kActive &&
         !health_.disks().is_stalled(id))
-      load[id] = 0;
-  }
-  for (const auto& [id, topic] : catalog_.topics()) {
-    for (const auto& partition : topic.partitions) {
-      for (const auto& replica : partition.replicas) {
-        if (load.contains(replica.broker)) ++load[replica.broker];
-      }
-    }
+      load[id] = catalog_.replica_count(id);
   }
   return load;
 }
@@ -54,16 +48,29 @@ std::map<BrokerId, std::string> PartitionPlanner::racks() const {
   return racks;
 }
 
+// A new partition without a leader counts for its first replica, which will campaign first.
 std::map<BrokerId, uint64_t> PartitionPlanner::leader_counts() const {
+  const Leaders& leaders = locator_.leaders();
   std::map<BrokerId, uint64_t> counts;
-  for (const auto& [id, topic] : catalog_.topics()) {
-    for (const CatalogPartition& partition : topic.partitions) {
-      if (const wire::LeaderNotice* leader = locator_.leader_of(partition.group)) {
-        ++counts[leader->broker];
-      } else if (!partition.replicas.empty()) {
-        ++counts[partition.replicas.front().broker];
-      }
-    }
+  for (const auto& [id, broker] : catalog_.brokers())
+    counts[id] = static_cast<uint64_t>(leaders.led_by(id));
+  const auto leave_out = [&](const CatalogPartition& partition) {
+    const wire::LeaderNotice* leader = leaders.find(partition.group);
+    if (leader != nullptr && counts[leader->broker] > 0) --counts[leader->broker];
+  };
+  if (const CatalogPartition* own = catalog_.partition(kCatalogPartition)) leave_out(*own);
+  for (const auto& [id, topic] : catalog_.deleted_topics())
+    std::ranges::for_each(topic.partitions, leave_out);
+  const auto expect_leader = [&](const CatalogPartition& partition) {
+    if (leaders.find(partition.group) == nullptr && !partition.replicas.empty())
+      ++counts[partition.replicas.front().broker];
+  };
+  for (const wire::TopicPartition& where : catalog_.creating())
+    expect_leader(*catalog_.partition(where));
+  auto newest = catalog_.by_creation().rbegin();
+  for (size_t i = 0; i < std::min(kNewestPartitions, catalog_.partition_count()); ++i, ++newest) {
+    const CatalogPartition& partition = *catalog_.partition(newest->second);
+    if (partition.created) expect_leader(partition);
   }
   return counts;
 }

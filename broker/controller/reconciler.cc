@@ -358,11 +358,9 @@ class Planner {
   }
 
   void count_replicas() {
-    for (const auto& [id, topic] : catalog_.topics()) {
-      for (const CatalogPartition& partition : topic.partitions) {
-        for (const auto& replica : partition.replicas) ++load_[replica.broker];
-        if (partition.move) ++load_[partition.move->to.broker];
-      }
+    for (const auto& [id, broker] : catalog_.brokers()) load_[id] = catalog_.replica_count(id);
+    for (const wire::TopicPartition& where : catalog_.moving()) {
+      if (where != kCatalogPartition) ++load_[catalog_.partition(where)->move->to.broker];
     }
   }
 

@@ -50,6 +50,7 @@ class PartitionLocator {
     const bool is_local = notice && notice->broker == self_.address.broker;
     return notice && (is_local || replicas_.alive(notice->broker)) ? notice : nullptr;
   }
+  const Leaders& leaders() const { return leaders_; }
   /// Like leader_of(), but also a leader that only a relay reaches. For clients and for forwarded
   /// requests.
   const wire::LeaderNotice* serving_leader_of(const GroupId& group) const {

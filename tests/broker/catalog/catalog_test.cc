@@ -249,5 +249,23 @@ TEST(TopicName, RefusesWhatCouldEscapeOrConfuse) {
   EXPECT_TRUE(check_topic_name(std::string(249, 'x')).ok());
 }
 
+TEST_F(CatalogTest, CountsTheReplicasOfEachBroker) {
+  apply(orders(4, 1));
+  EXPECT_EQ(catalog_.replica_count(BrokerId{3}), 1u);
+
+  wire::GroupMembers fewer;
+  fewer.where = {topic_id(1), 0};
+  fewer.creation = 1;
+  fewer.configuration = Index{5};
+  fewer.voters = orders(4, 1).partitions.front().replicas;
+  fewer.voters.pop_back();
+  apply(fewer);
+  EXPECT_EQ(catalog_.replica_count(BrokerId{3}), 0u);
+  EXPECT_EQ(catalog_.replica_count(BrokerId{2}), 1u);
+
+  apply(wire::catalog::DeleteTopic{topic_id(1)});
+  EXPECT_EQ(catalog_.replica_count(BrokerId{2}), 0u);
+}
+
 }  // namespace
 }  // namespace strandlog::broker

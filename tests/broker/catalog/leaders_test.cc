@@ -91,5 +91,17 @@ TEST_F(LeadersOfPeers, IsKnownBeforeTheCatalogHasItsGroup) {
   EXPECT_NE(leaders_.find(group()), nullptr);
 }
 
+TEST_F(LeadersOfPeers, AreCountedByBroker) {
+  leaders_.learn({group(), Term{1}, Uid{11}, BrokerId{2}});
+  EXPECT_EQ(leaders_.led_by(BrokerId{2}), 1);
+
+  leaders_.learn({group(), Term{2}, Uid{12}, BrokerId{3}});
+  EXPECT_EQ(leaders_.led_by(BrokerId{2}), 0);
+  EXPECT_EQ(leaders_.led_by(BrokerId{3}), 1);
+
+  leaders_.forget(group());
+  EXPECT_EQ(leaders_.led_by(BrokerId{3}), 0);
+}
+
 }  // namespace
 }  // namespace strandlog::broker
