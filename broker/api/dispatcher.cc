@@ -65,7 +65,7 @@ bool Dispatcher::is_backlogged(const wire::TopicPartition& where) const {
 }
 
 FetchScope Dispatcher::scope_of(const Principal& principal) const {
-  return {catalog_.applied(), principal.name, principal.host,
+  return {catalog_.serving_version(), principal.name, principal.host,
           security_.authorizer.basis_for(principal)};
 }
 

@@ -24,6 +24,11 @@ CatalogPartition begun(const wire::catalog::CreateTopic::Partition& planned) {
   return partition;
 }
 
+template <class... Commands>
+bool is_command(const wire::catalog::Command& command) {
+  return (std::holds_alternative<Commands>(command) || ...);
+}
+
 }  // namespace
 
 const wire::CatalogReplica* CatalogPartition::find(Uid uid) const {
@@ -68,7 +73,7 @@ Result<Catalog> Catalog::from(CatalogState state) {
   catalog.is_balancing_paused_ = state.is_balancing_paused;
   catalog.repairs_ = std::move(state.repairs);
   catalog.access_ = std::move(state.access);
-  catalog.access_version_ = state.applied;
+  catalog.access_version_ = catalog.shared_version_ = catalog.serving_version_ = state.applied;
   catalog.configs_ = DynamicConfigs(std::move(state.configs));
   catalog.note_move(kCatalogPartition, catalog.own_);
   catalog.note_recovery(kCatalogPartition, catalog.own_);
@@ -85,6 +90,13 @@ Result<Catalog> Catalog::from(CatalogState state) {
 void Catalog::apply(Index index, const wire::catalog::Command& command) {
   CHECK(index > applied_);
   applied_ = index;
+  using namespace wire::catalog;
+  if (!is_command<CreateTopic, ReplicaCreated, RestartCreation, SnapshotPart>(command)) {
+    serving_version_ = index;
+    if (!is_command<AlterTopic, SetLogStart, MoveReplica, wire::GroupMembers, ReplicaDestroyed>(
+            command))
+      shared_version_ = index;
+  }
   std::visit([this](const auto& one) { apply_one(one); }, command);
 }
 

@@ -157,7 +157,7 @@ class Catalog {
   /// Applies the command of entry `index`. Index by index, each once.
   void apply(Index index, const wire::catalog::Command& command);
   /// Moves past an entry without a command (a leader's no-op).
-  void skip(Index index) { applied_ = index; }
+  void skip(Index index) { applied_ = shared_version_ = serving_version_ = index; }
   /// Moves past a loss marker: commands that were committed may be missing here. Numbers that those
   /// may have handed out are not handed out again.
   void lose(Index index, wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
@@ -169,6 +169,11 @@ class Catalog {
   void note_chain(uint64_t chain) { chain_ = chain; }
 
   Index applied() const { return applied_; }
+  /// Like applied(), but it stands still at commands whose effects changes() lists as topics and
+  /// partitions. Brokers need not agree on it.
+  Index shared_version() const { return shared_version_; }
+  /// The same, but it stands still only at the creation of topics and replicas.
+  Index serving_version() const { return serving_version_; }
   uint32_t feature_level() const { return feature_level_; }
   bool is_balancing_paused() const { return is_balancing_paused_; }
   const RepairState& repairs() const { return repairs_; }
@@ -327,6 +332,7 @@ class Catalog {
   RepairState repairs_;
   AccessTables access_;
   Index access_version_;
+  Index shared_version_, serving_version_;
   DynamicConfigs configs_;
   CatalogChanges changes_;
 };

@@ -16,6 +16,7 @@ bool names_config(const wire::catalog::AlterTopic& command, const std::string& c
 
 // Markers of earlier releases were applied below the feature level, so they keep their meaning.
 void Catalog::lose(Index index, wire::ArchiveUse archive) {
+  shared_version_ = serving_version_ = index;
   constexpr uint64_t kMany = 1'000'000, kManyCommands = 1'000'000'000;
   applied_ = index;
   next_uid_ = next_uid_.plus(kMany);

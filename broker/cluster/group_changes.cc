@@ -100,7 +100,7 @@ bool GroupChanges::knows_more(const Replica& replica) const {
 std::vector<wire::GroupMembers> GroupChanges::tidy(Time now) {
   constexpr int64_t kTidyMs = 1000;
   std::vector<wire::GroupMembers> news;
-  tidying_.start(now, kTidyMs, catalog_.applied());
+  tidying_.start(now, kTidyMs, catalog_.shared_version());
   tidying_.step(now, [&](const Replica& replica) { return tidy(replica, news); });
   return news;
 }

@@ -39,7 +39,11 @@ void ReplicaLifecycle::reconcile(const CatalogChanges& changes) {
     reconcile_partition(where, topic != nullptr ? topic->name : kCatalogName, *partition);
   }
   for (const TopicId& id : changes.topics) {
-    if (const CatalogTopic* topic = catalog_.stored_topic(id)) note_deletion(*topic);
+    const CatalogTopic* topic = catalog_.stored_topic(id);
+    if (topic == nullptr) continue;
+    note_deletion(*topic);
+    for (const CatalogPartition& partition : topic->partitions)
+      replicas_.note_catalog_change(partition.group);
   }
   for (const GroupId& group : changes.ended_groups) leaders_.forget(group);
   for (const auto& [topic, replica] : changes.tombstones) watched_.insert(replica.uid);
@@ -125,6 +129,7 @@ void ReplicaLifecycle::reconcile_partition(const wire::TopicPartition& where,
   };
   for (const auto& replica : partition.replicas) look_at(replica);
   if (partition.move) look_at(partition.move->to);
+  replicas_.note_catalog_change(partition.group);
 }
 
 // Of a created partition a replica that was there and is not any more is lost, never made again.

@@ -9,7 +9,7 @@ constexpr int64_t kSurvivorCheckMs = 1000;
 
 std::vector<wire::SurvivorReport> SurvivorRecovery::tick(Time now) {
   std::vector<wire::SurvivorReport> reports;
-  sweep_.start(now, kSurvivorCheckMs, catalog_.applied());
+  sweep_.start(now, kSurvivorCheckMs, catalog_.shared_version());
   sweep_.step(now, [&](const Replica& replica) { return visit(replica, reports); });
   return reports;
 }

@@ -106,7 +106,7 @@ void Compactor::on_elected(Uid uid) {
 
 void Compactor::look_around() {
   const Time now = context_.turn.now;
-  if (looking_.start(now, context_.config.cleaner.backoff_ms, context_.catalog.applied())) {
+  if (looking_.start(now, context_.config.cleaner.backoff_ms, context_.catalog.shared_version())) {
     std::erase_if(known_, [this](const auto& entry) {
       const Replica* replica = context_.replicas.find(entry.first);
       return !entry.second.is_queued && (!rule_for(replica) || !replica->leads());

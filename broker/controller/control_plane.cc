@@ -94,7 +94,7 @@ void ControlPlane::send_reports() {
   const wire::LeaderNotice* notice = leader();
   if (!notice) return;
   if (catalog_.feature_level() >= kLevelBalancing)
-    sizes_.tick(turn_.now, catalog_.applied(), context_.router);
+    sizes_.tick(turn_.now, catalog_.shared_version(), context_.router);
   if (notice->broker == self_.address.broker) {
     for (const auto& one : members) on_members(one);
     for (const auto& one : survivors) on_survivor(one);

@@ -220,9 +220,11 @@ void Retention::limit_segments(const Replica& replica) {
 }
 
 void Retention::tick() {
-  if (segments_limited_at_ != catalog_.applied() && limiting_.start(turn_.now, 0)) {
-    segments_limited_at_ = catalog_.applied();
+  if (segments_limited_at_ != catalog_.shared_version() && limiting_.start(turn_.now, 0)) {
+    segments_limited_at_ = catalog_.shared_version();
   }
+  for (const Uid uid : replicas_.take_reconfigured(Sweep<Uid>::kStepEntries))
+    limit_segments(*replicas_.find(uid));
   limiting_.step(turn_.now, replicas_.all(),
                  [this](Uid, const Replica& replica) { limit_segments(replica); });
   if (turn_.now >= next_look_) {
@@ -239,7 +241,7 @@ void Retention::tick() {
     if (turn_.now >= budget_shown_until_)
       metrics_.counters[counter_name("budget_deletions_recent")] = 0;
   }
-  enforcing_.start(turn_.now, config_.retention_check_ms, catalog_.applied());
+  enforcing_.start(turn_.now, config_.retention_check_ms, catalog_.shared_version());
   enforcing_.step(turn_.now, [this](const Replica& replica) {
     enforce(replica);
     return may_trim_soon(replica);

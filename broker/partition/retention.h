@@ -115,7 +115,7 @@ class Retention {
   Sweep<Uid> limiting_;
   std::pair<int64_t, int64_t> defaults_;  ///< the broker's retention settings at the last look
   Time next_look_;                        ///< at the disk budget
-  Index segments_limited_at_;             ///< the catalog's index then
+  Index segments_limited_at_;             ///< Catalog::shared_version() then
   bool is_near_budget_ = false;
   Time budget_waits_until_;  ///< for the balancer
   Time budget_shown_until_;  ///< `health` reports the last deletion

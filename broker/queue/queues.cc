@@ -49,8 +49,8 @@ class QueueService final : public Queues {
   }
 
   void tick() override {
-    const bool has_new_catalog =
-        std::exchange(seen_catalog_, context_.catalog.applied()) != context_.catalog.applied();
+    const bool has_new_catalog = std::exchange(seen_catalog_, context_.catalog.serving_version()) !=
+                                 context_.catalog.serving_version();
     if (has_new_catalog) follow_subscriptions();
     for (const auto& [uid, partition] : partitions_.all()) {
       if (has_new_catalog || partition.next_deadline() <= context_.turn.now)

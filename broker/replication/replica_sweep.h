@@ -11,8 +11,9 @@
 
 namespace strandlog::broker {
 
-/// A Sweep whose passes visit only the replicas that have had an event, or whose last visit has
-/// asked for another. A pass visits all after a change of the catalog. It also does so once per
+/// A Sweep whose passes visit only the replicas that have had an event or a change in the catalog,
+/// or whose last visit has asked for another. A pass visits all after a change of the catalog that
+/// may concern all. It also does so once per
 /// idle_period_ms(), for what changes without an event, such as the wall clock.
 class ReplicaSweep {
  public:
@@ -21,7 +22,7 @@ class ReplicaSweep {
 
   explicit ReplicaSweep(Replicas& replicas) : replicas_(replicas) {}
 
-  /// As Sweep::start(). `catalog` is the index that the catalog has applied.
+  /// As Sweep::start(). `catalog` is Catalog::shared_version().
   bool start(Time now, int64_t period_ms, Index catalog);
   /// As Sweep::step().
   bool step(Time now, const Visit& visit);

@@ -109,7 +109,29 @@ void Replicas::close(Uid uid) {
   replicas_.erase(found);
   std::erase_if(pending_sends_, [&](const auto& entry) { return entry.second.uid == uid; });
   to_trim_.erase(uid);
+  reconfigured_.erase(uid);
   trim_gate_.on_closed(uid);
+}
+
+void Replicas::note_change(Replica& replica) {
+  if (std::exchange(replica.changed_at, ticks_) != ticks_)
+    by_change_.splice(by_change_.begin(), by_change_, replica.change_place);
+}
+
+void Replicas::note_catalog_change(const GroupId& group) {
+  const auto found = by_group_.find(group);
+  if (found == by_group_.end()) return;
+  for (const Uid uid : found->second) {
+    note_change(*find(uid));
+    reconfigured_.insert(uid);
+  }
+}
+
+std::vector<Uid> Replicas::take_reconfigured(size_t most) {
+  std::vector<Uid> uids;
+  while (uids.size() < most && !reconfigured_.empty())
+    uids.push_back(reconfigured_.extract(reconfigured_.begin()).value());
+  return uids;
 }
 
 void Replicas::index_group(const GroupId& group) {
@@ -409,9 +431,7 @@ std::vector<ReplicaEvent> Replicas::settle(Time now) {
     peers_.tick([this](BrokerId broker) { return host_.alive(broker); });
   trim_committed();
   for (const ReplicaEvent& event : events_) {
-    Replica* replica = find(event.uid);
-    if (replica && std::exchange(replica->changed_at, ticks_) != ticks_)
-      by_change_.splice(by_change_.begin(), by_change_, replica->change_place);
+    if (Replica* replica = find(event.uid)) note_change(*replica);
   }
   return std::exchange(events_, {});
 }

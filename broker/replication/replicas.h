@@ -158,6 +158,10 @@ class Replicas {
   /// All replicas, those with the newest Replica::changed_at first.
   const std::list<Replica*>& by_change() const { return by_change_; }
   uint64_t ticks() const { return ticks_; }
+  /// The catalog has changed this group's partition or its topic, so each ReplicaSweep visits it.
+  void note_catalog_change(const GroupId& group);
+  /// Up to `most` of the replicas that note_catalog_change() has named since their last turn here.
+  std::vector<Uid> take_reconfigured(size_t most);
 
   /// kBusy while as much as the bounds allow waits for a majority. What is begun below them may go
   /// beyond: an item is taken as a whole, however long it is.
@@ -280,6 +284,7 @@ class Replicas {
   };
 
   void index_group(const GroupId& group);
+  void note_change(Replica& replica);
   bool in_service(Replica& replica);
   void forget_damage(Uid uid);
   Result<void> catch_up_with_group(Replica& replica);
@@ -329,6 +334,7 @@ class Replicas {
   std::map<GroupId, std::set<Uid>> by_group_;
   PointerIndex<GroupId, Replica> only_of_group_;  ///< of the groups with one local replica
   std::list<Replica*> by_change_;
+  std::set<Uid> reconfigured_;
   std::map<uint64_t, PendingSend> pending_sends_;
   std::vector<PendingOffer> offers_;
   struct KeptOffer {

@@ -29,7 +29,7 @@ void RemoteScrub::tick() {
     log->second.due = std::min(log->second.due, now);
   }
   if (context_.config.scrub_interval_ms == 0 && logs_.empty()) return;
-  sweep_.start(now, kRemoteScrubMs, context_.catalog.applied());
+  sweep_.start(now, kRemoteScrubMs, context_.catalog.shared_version());
   sweep_.step(now, [&](const Replica& replica) {
     const Uid uid = replica.spec.uid;
     if (!replica.has_remote() || !replica.leads()) return false;

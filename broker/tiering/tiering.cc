@@ -26,7 +26,7 @@ Replica* Tiering::find(const Leadership& leadership) const {
 
 void Tiering::tick() {
   sweep_.start(context_.turn.now, std::min(kTierSweepMs, context_.config.retention_check_ms),
-               context_.catalog.applied());
+               context_.catalog.shared_version());
   const auto visit = [this](const Replica& replica) {
     if (!replica.leads()) return false;
     const Leadership leadership{replica.spec.uid, replica.group->term()};

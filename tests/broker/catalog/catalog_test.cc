@@ -267,5 +267,19 @@ TEST_F(CatalogTest, CountsTheReplicasOfEachBroker) {
   EXPECT_EQ(catalog_.replica_count(BrokerId{2}), 0u);
 }
 
+TEST_F(CatalogTest, ANewTopicConcernsNoOtherPartitionAndNoFetchSession) {
+  const Index before = catalog_.applied();
+  apply(orders(4, 1));
+  apply(wire::catalog::ReplicaCreated{Uid{4}, store(1), 1});
+  EXPECT_EQ(catalog_.serving_version(), before);
+
+  apply(wire::catalog::AlterTopic{});
+  EXPECT_EQ(catalog_.serving_version(), catalog_.applied());
+  EXPECT_EQ(catalog_.shared_version(), before);
+
+  apply(wire::ChangeConfigs{});
+  EXPECT_EQ(catalog_.shared_version(), catalog_.applied());
+}
+
 }  // namespace
 }  // namespace strandlog::broker

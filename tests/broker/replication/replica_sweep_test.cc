@@ -61,5 +61,20 @@ TEST_F(ReplicaSweepTest, ForgetsAClosedReplica) {
   EXPECT_TRUE(pass().empty());
 }
 
+TEST_F(ReplicaSweepTest, VisitsOnlyTheReplicasOfAChangedPartition) {
+  store::ReplicaSpec other = spec_;
+  other.uid = Uid{7};
+  other.group.bytes[15] = 99;
+  store_->make(other, replica().stored->configurations.front().value);
+  replicas_.open(other.uid, false);
+  pass();
+  EXPECT_TRUE(pass().empty());
+
+  replicas_.note_catalog_change(other.group);
+
+  EXPECT_EQ(pass(), std::set{other.uid});
+  EXPECT_EQ(replicas_.take_reconfigured(10), std::vector{other.uid});
+}
+
 }  // namespace
 }  // namespace strandlog::broker
