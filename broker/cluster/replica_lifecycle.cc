@@ -2,6 +2,7 @@
 #include "broker/cluster/replica_lifecycle.h"
 
 #include <optional>
+#include <utility>
 
 #include "base/mutant.h"
 #include "wire/codec.h"
@@ -16,14 +17,15 @@ constexpr uint64_t kScarce = 16;  // times what appends may not touch: so little
 void ReplicaLifecycle::reconcile() {
   for (const auto& [uid, state] : store_.replicas()) watched_.insert(watched_.end(), uid);
   if (const auto* own = catalog_.partition(kCatalogPartition)) {
-    reconcile_partition(kCatalogPartition, kCatalogName, *own);
+    reconcile_partition(kCatalogPartition, *own);
   }
   for (const auto& [id, topic] : catalog_.topics()) {
     for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
-      reconcile_partition({id, number}, topic.name, topic.partitions[number]);
+      reconcile_partition({id, number}, topic.partitions[number]);
     }
   }
   for (const auto& [id, topic] : catalog_.deleted_topics()) note_deletion(topic);
+  step_waiting();
   destroy_deleted();
   follow_cluster();
 }
@@ -34,9 +36,7 @@ void ReplicaLifecycle::reconcile(const CatalogChanges& changes) {
   }
   for (const wire::TopicPartition& where : changes.partitions) {
     const CatalogPartition* partition = catalog_.partition(where);
-    if (partition == nullptr) continue;
-    const CatalogTopic* topic = catalog_.topic(where.topic);
-    reconcile_partition(where, topic != nullptr ? topic->name : kCatalogName, *partition);
+    if (partition != nullptr) reconcile_partition(where, *partition);
   }
   for (const TopicId& id : changes.topics) {
     const CatalogTopic* topic = catalog_.stored_topic(id);
@@ -47,6 +47,7 @@ void ReplicaLifecycle::reconcile(const CatalogChanges& changes) {
   }
   for (const GroupId& group : changes.ended_groups) leaders_.forget(group);
   for (const auto& [topic, replica] : changes.tombstones) watched_.insert(replica.uid);
+  step_waiting();
   destroy_deleted();
   follow_cluster();
 }
@@ -71,6 +72,7 @@ void ReplicaLifecycle::follow_cluster() {
 }
 
 void ReplicaLifecycle::tick() {
+  step_waiting();
   if (turn_.now >= next_destruction_) destroy_deleted();
   if (store_.durable() == forgotten_to_) return;
   forgotten_to_ = store_.durable();
@@ -110,26 +112,46 @@ std::vector<wire::ReplicaReport> ReplicaLifecycle::open_reports() const {
 }
 
 void ReplicaLifecycle::reconcile_partition(const wire::TopicPartition& where,
-                                           const std::string& name,
                                            const CatalogPartition& partition) {
   auto look_at = [&](const wire::CatalogReplica& replica) {
     bool is_ours = replica.store == self_.address.store;
     if (is_mutant(Mutant::kLostIsMadeAgain)) is_ours = replica.broker == config_.id;
     if (!is_ours) return;
-    reconcile_replica(
-        {replica.uid, partition.group, where.topic, name, where.partition, partition.creation},
-        partition);
-    if (partition.made.contains(replica.uid)) {
-      unreported_.erase(replica.uid);
-    } else if (store_.replicas().contains(replica.uid)) {
-      unreported_.insert(replica.uid);
-    }
-    if (Replica* local = replicas_.find(replica.uid))
-      local->deleted_below = partition.deleted_below;
+    const auto local = store_.replicas().find(replica.uid);
+    if (local == store_.replicas().end() ||
+        (local->second.life == store::Life::kMade && partition.created))
+      waiting_[replica.uid] = where;
+    note_state(replica.uid, partition);
   };
   for (const auto& replica : partition.replicas) look_at(replica);
   if (partition.move) look_at(partition.move->to);
   replicas_.note_catalog_change(partition.group);
+}
+
+void ReplicaLifecycle::note_state(Uid uid, const CatalogPartition& partition) {
+  if (partition.made.contains(uid)) {
+    unreported_.erase(uid);
+  } else if (store_.replicas().contains(uid)) {
+    unreported_.insert(uid);
+  }
+  if (Replica* local = replicas_.find(uid)) local->deleted_below = partition.deleted_below;
+}
+
+void ReplicaLifecycle::step_waiting() {
+  if (std::exchange(stepped_at_, turn_.now) != turn_.now) steps_left_ = kReplicasPerStep;
+  for (; steps_left_ > 0 && !waiting_.empty(); --steps_left_) {
+    const auto next = waiting_.extract(waiting_.begin());
+    const wire::TopicPartition& where = next.mapped();
+    const CatalogPartition* partition = catalog_.stored_partition(where);
+    if (partition == nullptr || partition->find(next.key()) == nullptr) continue;
+    const CatalogTopic* topic = catalog_.stored_topic(where.topic);
+    reconcile_replica(
+        {next.key(), partition->group, where.topic, topic != nullptr ? topic->name : kCatalogName,
+         where.partition, partition->creation},
+        *partition);
+    note_state(next.key(), *partition);
+    replicas_.note_catalog_change(partition->group);
+  }
 }
 
 // Of a created partition a replica that was there and is not any more is lost, never made again.

@@ -40,8 +40,11 @@ class ReplicaLifecycle {
   void reconcile();
   /// The same after a run of commands, at a cost that depends only on `changes`.
   void reconcile(const CatalogChanges& changes);
-  /// Deletes replicas whose `delete.grace` has ended.
+  /// Creates and activates a limited number of replicas, and deletes those whose `delete.grace` has
+  /// ended.
   void tick();
+  /// tick() has work to do at once.
+  bool has_waiting() const { return !waiting_.empty(); }
   /// Durable creations and deletions that the catalog does not know yet, up to a limit.
   std::vector<wire::ReplicaReport> open_reports() const;
   /// This process has known for `delete.grace` that the topic is deleted.
@@ -51,17 +54,19 @@ class ReplicaLifecycle {
   }
 
  private:
+  static constexpr size_t kReplicasPerStep = 256;
   struct Deletion {
     Time seen;
     Index entry = {};  ///< CatalogTopic::deletion
   };
 
   void note_deletion(const CatalogTopic& topic);
-  void reconcile_partition(const wire::TopicPartition& where, const std::string& name,
-                           const CatalogPartition& partition);
+  void reconcile_partition(const wire::TopicPartition& where, const CatalogPartition& partition);
   void reconcile_replica(const store::ReplicaSpec& spec, const CatalogPartition& partition);
   void make_replica(const store::ReplicaSpec& spec, const CatalogPartition& partition);
   void follow_cluster();
+  void step_waiting();
+  void note_state(Uid uid, const CatalogPartition& partition);
   /// Examines watched_.
   void destroy_deleted();
   /// Stops the replica and keeps its data.
@@ -84,6 +89,11 @@ class ReplicaLifecycle {
   DutyTimer& duty_;
   std::map<TopicId, Deletion> deleted_at_;  ///< when this process learned of the deletion
   Time next_destruction_{INT64_MAX};
+  /// To be created or activated. In the order of their uids, because the store creates no replica
+  /// below one that has died.
+  std::map<Uid, wire::TopicPartition> waiting_;
+  Time stepped_at_;
+  size_t steps_left_ = kReplicasPerStep;  ///< in that iteration
   std::set<Uid> unreported_;  ///< the catalog names them, and does not know that they exist
   std::set<Uid> watched_;     ///< not yet confirmed, or deleted and not yet destroyed
   std::map<Uid, RoundNumber> made_in_;  ///< the group commit that creates or deletes the replica

@@ -49,6 +49,12 @@ void ClusterServices::poll() {
   control.tick();
 }
 
+// The next step waits for the clock, which stands still within an iteration.
+Time ClusterServices::next_deadline() const {
+  const bool has_work = control.has_work() && context_.broker_state.outcast.empty();
+  return has_work ? context_.turn.now.plus_ms(1) : Time{INT64_MAX};
+}
+
 void ClusterServices::on_event(const ReplicaEvent& event, const Replica* replica) {
   using Kind = ReplicaEvent::Kind;
   const bool is_catalog =

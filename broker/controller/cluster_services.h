@@ -20,6 +20,7 @@ class ClusterServices : public Service {
   void on_read(const store::ReadDone& event) override;
   void tick() override;
   void poll() override;
+  Time next_deadline() const override;
   void on_event(const ReplicaEvent& event, const Replica* replica) override;
 
   CopyGuard copy_guard;

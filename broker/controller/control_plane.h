@@ -31,6 +31,8 @@ class ControlPlane : private CatalogFollower::Observer {
     return follower_.begun() ? locator_.leader_of(follower_.group()) : nullptr;
   }
   void tick();
+  /// tick() has work to do at once.
+  bool has_work() const { return lifecycle_.has_waiting(); }
   /// Partitions that need a new replica, for which no broker has room. Only the controller knows.
   size_t partitions_without_room() const {
     return controller_ ? controller_->partitions_without_room() : 0;

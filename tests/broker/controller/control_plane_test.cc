@@ -378,5 +378,25 @@ TEST_F(ControlPlaneTest, StopsAtAFeatureLevelThatItDoesNotSupport) {
   EXPECT_NE(broker_state_.unsupported_entry.find("feature level 99"), std::string::npos);
 }
 
+TEST_F(ControlPlaneTest, CreatesTheReplicasOfAWideTopicInSteps) {
+  CatalogState state = catalog_with({});
+  state.founding = document_;
+  state.applied = replica().commit;
+  CatalogTopic& topic = state.topics[TopicId{{2}}];
+  topic.id = TopicId{{2}};
+  for (uint64_t number = 0; number < 600; ++number)
+    topic.partitions.push_back(
+        {GroupId{{70}}, 1 + number, {{Uid{1000 + number}, BrokerId{1}, store_of(1)}}, {}, false});
+  catalog_ = *Catalog::from(std::move(state));
+  const size_t before = replicas_.all().size();
+
+  pass_ms(1);
+  EXPECT_EQ(replicas_.all().size(), before + 256);
+  EXPECT_TRUE(control_.has_work());
+
+  for (int i = 0; i < 4; ++i) pass_ms(1);
+  EXPECT_EQ(replicas_.all().size(), before + 600);
+}
+
 }  // namespace
 }  // namespace strandlog::broker
