@@ -42,6 +42,7 @@ struct QueueContext : ShardContext {
   JobPool* pool = nullptr;
   JobIndexes* indexes = nullptr;
   std::set<Uid> changed = {};          ///< partitions that have work to do
+  std::set<std::pair<Time, Uid>> deadlines = {};  ///< of each QueuePartition
   std::set<Uid> decoding = {};         ///< those that wait for the pool
   std::map<uint64_t, Uid> loads = {};  ///< by the tickets of their reads
   std::set<Uid> starved = {};          ///< they wait for one of the kMaxReads

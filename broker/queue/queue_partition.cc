@@ -25,7 +25,10 @@ QueuePartition::QueuePartition(QueueContext& context, const Replica& replica)
     : context_(context), spec_(replica.spec), term_(replica.group->term()), log_(context) {
   context_.replicas.trim_gate().hold(spec_.uid,
                                      {kLoadingHold, TrimGate::Hold::Effect::kStopsAging});
+  context_.deadlines.emplace(next_deadline_, spec_.uid);
 }
+
+QueuePartition::~QueuePartition() { context_.deadlines.erase({next_deadline_, spec_.uid}); }
 
 // A catalog from before a restart may have outdated configs.
 bool QueuePartition::load(const Replica& replica) {
@@ -110,14 +113,21 @@ void QueuePartition::advance(const Replica& replica) {
   log_.on_commit(replica.commit);
   follow_catalog();
   open_subscriptions(replica);
-  next_deadline_ = context_.turn.now.plus_ms(kIdleAdvanceMs);
+  Time deadline = context_.turn.now.plus_ms(kIdleAdvanceMs);
   for (auto& [name, reader] : readers_) {
     if (reader.is_active) reader.advance(replica, readers_.size());
     update_hold(name, reader);
     if (!reader.is_active) continue;
     const bool is_busy = reader.is_reading() || !reader.window().dying().empty();
-    next_deadline_ = std::min(next_deadline_, is_busy ? Time{} : reader.window().next_deadline());
+    deadline = std::min(deadline, is_busy ? Time{} : reader.window().next_deadline());
   }
+  set_deadline(deadline);
+}
+
+void QueuePartition::set_deadline(Time deadline) {
+  auto entry = context_.deadlines.extract({std::exchange(next_deadline_, deadline), spec_.uid});
+  entry.value().first = deadline;
+  context_.deadlines.insert(std::move(entry));
 }
 
 QueueReader* QueuePartition::find(const std::string& queue) {
@@ -240,7 +250,7 @@ void QueuePartition::flush(Replica& replica) {
     if (appended.ok()) appended = append(replica, is_snapshot, body);
     if (!appended.ok()) {
       blocked_ = appended.error();
-      next_deadline_ = {};
+      set_deadline({});
       return;
     }
   }

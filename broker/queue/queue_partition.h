@@ -9,6 +9,9 @@ namespace strandlog::broker {
 class QueuePartition {
  public:
   QueuePartition(QueueContext& context, const Replica& replica);
+  ~QueuePartition();
+  QueuePartition(const QueuePartition&) = delete;
+  QueuePartition& operator=(const QueuePartition&) = delete;
 
   const store::ReplicaSpec& spec() const { return spec_; }
   Term term() const { return term_; }
@@ -54,6 +57,7 @@ class QueuePartition {
   void release_hold(const std::string& queue);
   std::vector<uint8_t> encode(bool is_snapshot) const;
   Result<void> append(Replica& replica, bool is_snapshot, ByteView body);
+  void set_deadline(Time deadline);
 
   QueueContext& context_;
   const store::ReplicaSpec spec_;
@@ -68,7 +72,7 @@ class QueuePartition {
   std::map<std::string, Offset> holds_;  ///< by queue, as the trim gate has them
   std::optional<Error> blocked_;
   Time handing_over_until_;
-  Time next_deadline_;
+  Time next_deadline_;  ///< also in QueueContext::deadlines
 };
 
 /// The partitions with queues that this broker leads.

@@ -52,9 +52,9 @@ class QueueService final : public Queues {
     const bool has_new_catalog = std::exchange(seen_catalog_, context_.catalog.serving_version()) !=
                                  context_.catalog.serving_version();
     if (has_new_catalog) follow_subscriptions();
-    for (const auto& [uid, partition] : partitions_.all()) {
-      if (has_new_catalog || partition.next_deadline() <= context_.turn.now)
-        context_.changed.insert(uid);
+    for (const auto& [deadline, uid] : context_.deadlines) {
+      if (!has_new_catalog && deadline > context_.turn.now) break;
+      context_.changed.insert(uid);
     }
     indexes_.tick();
     offsets_.advance(true);
