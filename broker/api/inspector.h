@@ -66,6 +66,7 @@ class Inspector {
   BrokerFacts facts() const;
   const BrokerConfig& config() const { return config_; }
   const Catalog& catalog() const { return catalog_; }
+  const Replicas& replicas() const { return replicas_; }
   const Metrics& metrics() const { return metrics_; }
   /// Null if the partition does not exist.
   const CatalogTopic* topic_of(const wire::TopicPartition& where) const {

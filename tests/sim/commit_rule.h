@@ -16,6 +16,8 @@ namespace strandlog::sim {
 class CommitRule {
  public:
   void observe(const wire::RaftMessage& message);
+  /// I58: a notice names only an index that its follower has acknowledged in that term.
+  void observe(const wire::CommitNotice& notice);
   /// At most one.
   const std::vector<std::string>& violations() const { return violations_; }
 
@@ -25,6 +27,7 @@ class CommitRule {
     std::optional<Index> inherited_commit;
   };
   std::map<std::tuple<GroupId, Uid, Term>, Election> elections_;
+  std::map<std::pair<Uid, Term>, Index> acknowledged_;
   std::vector<std::string> violations_;
 };
 

@@ -49,6 +49,9 @@ void Watch::saw_peer(const Sighting& sighting) {
   auto message = wire::decode_peer_message(sighting.message.control);
   if (!message.ok()) return;
   registry_.speaks(sighting, *message);
+  if (message->commits) {
+    for (const wire::CommitNotice& notice : message->commits->notices) commit_rule_.observe(notice);
+  }
   using Kind = wire::RaftMessage::Kind;
   for (const wire::RaftMessage& raft : message->raft) {
     commit_rule_.observe(raft);
