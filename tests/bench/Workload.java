@@ -1,6 +1,9 @@
 // Kafka's producers and consumers under load. One JVM serves all runs, so it warms up only once.
 // Each line of stdin has the fields of a Run. It is answered by the lines "begin" and "end" around the
-// measured time, and "RECORDS_PER_SECOND P50_MS P99_MS P99.9_MS". Latency counts from when a record was due.
+// measured time, and "RECORDS_PER_SECOND P50_MS P99_MS P99.9_MS PAUSES_MS LONGEST_PAUSE_MS". Latency counts
+// from when a record was due. The pauses are this JVM's garbage collections within the measured time.
+import com.sun.management.GarbageCollectionNotificationInfo;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.*;
@@ -8,6 +11,8 @@ import java.util.concurrent.*;
 import java.util.concurrent.atomic.*;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.LongStream;
+import javax.management.NotificationEmitter;
+import javax.management.openmbean.CompositeData;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
@@ -21,6 +26,7 @@ public class Workload {
 
   static final long SECOND = 1_000_000_000L;
   static final long PATIENCE = 120 * SECOND;
+  static volatile Workload current;
 
   final Run run;
   final ByteBuffer value;
@@ -29,15 +35,32 @@ public class Workload {
   final Queue<LongStream> latencies = new ConcurrentLinkedQueue<>();
   final AtomicLong received = new AtomicLong();
   final AtomicLong done = new AtomicLong(); // within the measured time
+  final Queue<Long> pausesMs = new ConcurrentLinkedQueue<>();
   volatile long begin = Long.MAX_VALUE, end;
   volatile boolean isOver;
 
   public static void main(String[] arguments) throws Exception {
     Thread.setDefaultUncaughtExceptionHandler((thread, error) -> fail(error));
+    watchCollections();
     for (var in = new Scanner(System.in); in.hasNext(); ) {
       new Workload(new Run(in.next(), in.next(), in.nextInt(), in.nextLong(), in.nextInt(), in.nextInt(),
           in.nextInt(), in.nextInt(), in.nextBoolean())).measure();
     }
+  }
+
+  static void watchCollections() {
+    for (var collector : ManagementFactory.getGarbageCollectorMXBeans()) {
+      ((NotificationEmitter) collector).addNotificationListener((notification, unused) -> {
+        var collection = GarbageCollectionNotificationInfo.from((CompositeData) notification.getUserData());
+        var measured = current;
+        if (measured != null && measured.isMeasuring()) measured.pausesMs.add(collection.getGcInfo().getDuration());
+      }, null, null);
+    }
+  }
+
+  boolean isMeasuring() {
+    long now = System.nanoTime();
+    return now >= begin && now < end;
   }
 
   static void fail(Throwable error) {
@@ -52,6 +75,7 @@ public class Workload {
   }
 
   void measure() throws Exception {
+    current = this;
     startClients();
     long primed = reachEveryLeader();
     awaitConsumers(primed);
@@ -136,8 +160,7 @@ public class Workload {
   }
 
   void count(int records) {
-    long now = System.nanoTime();
-    if (now >= begin && now < end) done.addAndGet(records);
+    if (isMeasuring()) done.addAndGet(records);
   }
 
   void consume(int group, int member) {
@@ -172,6 +195,7 @@ public class Workload {
     for (double rank : new double[] {0.5, 0.99, 0.999}) {
       System.out.print(" " + (sorted.length == 0 ? Double.POSITIVE_INFINITY : sorted[(int) (rank * sorted.length)] / 1e6));
     }
-    System.out.println();
+    var pauses = pausesMs.stream().mapToLong(ms -> ms).summaryStatistics();
+    System.out.println(" " + pauses.getSum() + " " + Math.max(pauses.getMax(), 0));
   }
 }

@@ -43,6 +43,8 @@ LOADS = {
 }
 BUILD, BASELINE, KAFKA = "This build", "Baseline", "Kafka"
 BROKERS_CPU, LOOPS_CPU = "brokers' CPU µs/record", "loops' CPU µs/record"
+CLIENTS_CPU = "clients' CPU µs/record"
+WARM_UP_SECONDS = 15  # of one run
 KAFKA_DELETES_PER_SECOND = 200  # partitions
 NEEDS_JAVA = (
     "everyday traffic needs a JDK 17 or later (apt install default-jdk-headless) and Kafka 4's jars: "
@@ -54,7 +56,7 @@ Clocks = dict[str, Callable[[], float]]  # CPU microseconds so far, by figure
 System = Callable[[Load, int], Figures]
 
 
-def brokers_microseconds(pids: list[int]) -> float:
+def cpu_microseconds(pids: list[int]) -> float:
     return 1e6 * float(sum(map(processes.cpu_seconds, pids)))
 
 
@@ -64,6 +66,7 @@ def loops_microseconds(pids: list[int]) -> float:
 
 def measure(driver: Driver, load: Load, seconds: int, clocks: Clocks, servers: str, topic: str) -> Figures:
     marks: list[tuple[float, Figures]] = []
+    clocks = {**clocks, CLIENTS_CPU: partial(cpu_microseconds, [driver.jvm.pid])}
 
     def mark() -> None:
         marks.append((time.monotonic(), {name: read() for name, read in clocks.items()}))
@@ -73,7 +76,14 @@ def measure(driver: Driver, load: Load, seconds: int, clocks: Clocks, servers: s
     (began, before), (ended, after) = marks
     records = result.records_per_s * (ended - began)
     costs = {name: (after[name] - before[name]) / records for name in clocks}
-    return {"records/s": result.records_per_s, "p50 ms": result.p50_ms, "p99 ms": result.p99_ms, **costs}
+    return {
+        "records/s": result.records_per_s,
+        "p50 ms": result.p50_ms,
+        "p99 ms": result.p99_ms,
+        **costs,
+        "clients' pauses ms": result.pauses_ms,
+        "clients' longest pause ms": result.longest_pause_ms,
+    }
 
 
 def on_build(driver: Driver, programs: str, load: Load, seconds: int) -> Figures:
@@ -81,20 +91,26 @@ def on_build(driver: Driver, programs: str, load: Load, seconds: int) -> Figures
         k.on_cluster("topic", "create", "bench", "-p", str(load.partitions), "--timeout", "120s")
         pids = [k.pid(node) for node in peer_systems.NODES]
         clocks: Clocks = {
-            BROKERS_CPU: partial(brokers_microseconds, pids),
+            BROKERS_CPU: partial(cpu_microseconds, pids),
             LOOPS_CPU: partial(loops_microseconds, pids),
         }
         return measure(driver, load, seconds, clocks, k.kafka_servers, "bench")
 
 
 def on_kafka(driver: Driver, kafka: peer_systems.Kafka, load: Load, seconds: int) -> Figures:
-    clocks: Clocks = {BROKERS_CPU: partial(brokers_microseconds, kafka.pids)}
+    clocks: Clocks = {BROKERS_CPU: partial(cpu_microseconds, kafka.pids)}
     work = partial(measure, driver, load, seconds, clocks)
     figures: Figures = kafka_peer.on_kafka(kafka, work, load.partitions)
     # Kafka deletes and writes back in the background. The next system must not pay for that.
     time.sleep(1 + load.partitions / KAFKA_DELETES_PER_SECOND)
     os.sync()
     return figures
+
+
+def warm_up(kafka: System, least_seconds: int) -> None:
+    print(f"warming Kafka up for {least_seconds} s, and then until its rate stops rising")
+    kafka(LOADS["fanout"], least_seconds)  # many small requests compile the hot paths soonest
+    peer_systems.until_steady(lambda: kafka(LOADS["keyed-max"], WARM_UP_SECONDS)["records/s"], "records/s")
 
 
 def start_systems(stack: contextlib.ExitStack, options: argparse.Namespace) -> dict[str, System]:
@@ -108,8 +124,7 @@ def start_systems(stack: contextlib.ExitStack, options: argparse.Namespace) -> d
         kafka.launch(0)
         systems[KAFKA] = partial(on_kafka, driver, kafka)
         if options.warm:
-            print(f"warming Kafka up for {options.warm} s")
-            systems[KAFKA](LOADS["fanout"], options.warm)  # many small requests compile the hot paths soonest
+            warm_up(systems[KAFKA], options.warm)
     return systems
 
 
@@ -154,10 +169,10 @@ def parse_options() -> argparse.Namespace:
     add("--everyday", action="store_true", help=argparse.SUPPRESS)
     add("--loads", nargs="+", choices=LOADS, default=headline, help=f"default {' '.join(headline)}")
     add("--repetitions", type=int, default=3, help="default 3")
-    add("--duration", type=int, default=6, help="measured seconds of each run (default 6)")
+    add("--duration", type=int, default=30, help="measured seconds of each run (default 30)")
     add("--warm-up-turns", type=int, default=1, help="unmeasured turns of each load (default 1)")
     add("--baseline", metavar="DIR", type=os.path.abspath, help="an earlier build")
-    add("--warm", type=int, default=300, help="seconds of load on Kafka before the first turn (default 300)")
+    add("--warm", type=int, default=300, help="least seconds of Kafka's warm-up; 0: none (default 300)")
     add("--no-kafka", action="store_true", help="start no Kafka brokers; the clients still need the jars")
     options = parser.parse_args()
     if min(options.repetitions, options.duration) < 1 or min(options.warm, options.warm_up_turns) < 0:

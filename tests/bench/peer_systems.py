@@ -128,13 +128,17 @@ def run_java_producer(servers, topic, load, pids, seconds, warm_seconds=JAVA_WAR
     raise c.Failed("Kafka's producer ended early")
 
 
-def until_steady(run):
-    """Kafka counts as warm when three runs in a row agree within 10%."""
+def has_stopped_rising(rates):
+    """None of the last three runs is more than 5% above the best one before them."""
+    return len(rates) > 3 and max(rates[-3:]) <= 1.05 * max(rates[:-3])
+
+
+def until_steady(run, unit="MB/s"):
     rates = []
-    while len(rates) < 3 or max(rates[-3:]) > 1.1 * min(rates[-3:]):
-        c.require(len(rates) < 30, f"Kafka's throughput does not settle: {rates}")
+    while not has_stopped_rising(rates):
+        c.require(len(rates) < 60, f"Kafka's throughput does not settle: {rates}")
         rates.append(run())
-        print(f"warming up: {rates[-1]:.1f} MB/s", file=sys.stderr, flush=True)
+        print(f"warming up: {rates[-1]:.1f} {unit}", file=sys.stderr, flush=True)
 
 
 class Kafka(Nodes):

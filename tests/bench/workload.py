@@ -26,6 +26,8 @@ class Result(NamedTuple):
     p50_ms: float
     p99_ms: float
     p999_ms: float
+    pauses_ms: float
+    longest_pause_ms: float
 
 
 class Driver:
