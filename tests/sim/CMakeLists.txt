@@ -109,6 +109,7 @@ strandlog_test(sim_test
     restoration_test.cc
     short_handed_test.cc
     commit_lists_test.cc
+    short_tails_test.cc
     slow_link_test.cc
     sim_test.cc
     ${CMAKE_SOURCE_DIR}/tools/sim/cpu_limit.cc
