@@ -57,6 +57,7 @@ void Checkpoint::capture(ImageReplica part, const ReplicaLog& log, const Segment
   kept.tail = has_tail ? log.copy_of(first, part.state.last) : std::vector<uint8_t>();
   kept.last_term = part.state.end().term;
   if (!filer.durable_through(uid, kept.filed)) {
+    phase_ = Phase::kFiling;  // a cut can come when it was ready
     to_flush_.insert(uid);
     unflushed_.insert(uid);
   }

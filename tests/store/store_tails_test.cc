@@ -277,5 +277,32 @@ TEST_F(ShortTails, TheCacheGrowsWithTheBusyLogsAndShrinksAfterThem) {
   EXPECT_LE(store().figures().tail_cache_bytes, 1u << 20);
 }
 
+TEST_F(ShortTails, ThatAreWrittenAndThenCutMakeAReadyCheckpointWaitAgain) {
+  start(1);
+  for (int i = 0; i < 5; ++i) tested_->append(1, Term{1}, 300);
+  commit();
+  store().renew_journal();
+  while (store().may_trim()) tested_->poll();  // a checkpoint has taken the tail
+  disk_.hold(DiskOp::Lane::kJournal);
+  tested_->append(1, Term{1}, 300'000);
+  tested_->submit();
+  disk_.finish_one(DiskOp::Lane::kJournal);
+  tested_->hard_state(1, Term{2}, Uid{2});  // so that the checkpoint waits for a group commit
+  for (int i = 0; i < 10; ++i) tested_->poll();
+  ASSERT_EQ(files_of(1), 1u);
+  disk_.release();
+  disk_.hold(DiskOp::Lane::kBackground);
+
+  tested_->truncate(1, 4);
+  commit();
+  tested_->note("note1", "so that it is not the last group commit");
+  commit();
+
+  expect_survives_power_cut();
+  disk_.release();
+  replace_the_journal();
+  expect_survives_power_cut();
+}
+
 }  // namespace
 }  // namespace strandlog::store
