@@ -212,6 +212,7 @@ void SegmentWriter::flush_name() {
 }
 
 void SegmentWriter::flush() {
+  if (piece_position_ == 0) return;  // only the first write creates the file
   bool name_asked =
       std::any_of(flushes_.begin(), flushes_.end(), [](auto& f) { return f.of_name; });
   if (is_mutant(Mutant::kNamesNotFlushed)) name_due_ = false;
@@ -221,7 +222,7 @@ void SegmentWriter::flush() {
 
 bool SegmentWriter::join_flush(uint64_t ticket) {
   use_lane(DiskOp::Lane::kBackground);
-  if (lane_ != DiskOp::Lane::kBackground) return false;
+  if (lane_ != DiskOp::Lane::kBackground || piece_position_ == 0) return false;
   flushes_.push_back({ticket, false});
   return true;
 }

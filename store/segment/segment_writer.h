@@ -88,7 +88,7 @@ class SegmentWriter {
   /// flush_partial(); a second call before the first completed is fine.
   void flush();
   /// Like flush(), by a kFlushAll with this ticket that the caller submits next on the background
-  /// lane. False, and nothing is done, if the writer is busy on another lane.
+  /// lane. False, and nothing is done, if the writer is busy on another lane or has no file.
   bool join_flush(uint64_t ticket);
   /// Submits what is left, and the index behind it. Nothing may be appended any more.
   void end();

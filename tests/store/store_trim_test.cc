@@ -84,6 +84,10 @@ TEST(SegmentFiler, ASegmentThatNeverGotAnEntryLeavesNoFile) {
   SegmentFiler filer(disk, buffer, {.segment_bytes = 1U << 20, .max_pieces = 0});
   ASSERT_FALSE(filer.file(log, Index{1}).value());
 
+  filer.flush_together({state.spec.uid});
+  std::vector<DiskDone> done;
+  disk.poll(done);
+  EXPECT_EQ(filer.on_done(done.at(0)).value().size(), 0U) << "its name would count as flushed";
   filer.end_segment(log);
 
   EXPECT_EQ(disk.pending_count(), 0U);
