@@ -207,6 +207,12 @@ std::optional<SegmentReads::Finished> SegmentReads::on_done(const DiskDone& done
 std::optional<SegmentReads::Finished> SegmentReads::advance(std::unique_ptr<Read> read,
                                                             const DiskDone& done) {
   Result<uint64_t> got = done.result;
+  if (done.has_failed_to_open && got.error().code == Code::kBusy &&
+      ++read->failed_opens < kMaxOpens) {
+    const ByteRange range = read->range;
+    ask(std::move(read), range);
+    return std::nullopt;
+  }
   if (done.has_failed_to_open) return finish_unopened(std::move(read), got.error());
   if (read->reads_index) {
     take_index(*read, got);

@@ -65,6 +65,7 @@ class SegmentReads {
   /// The disk gets so much at a time. The other reads wait here, without their memory.
   static constexpr uint64_t kMaxRunningBytes = 3u << 20;
   static constexpr size_t kMaxRunning = 32;
+  static constexpr uint32_t kMaxOpens = 50;  ///< each waits 100 ms for a descriptor
   static constexpr size_t kKeptIndexes = 256;
   static constexpr size_t kSpareWindows = 16;
   /// A window that could not be read at once, page by page.
@@ -86,6 +87,7 @@ class SegmentReads {
     ByteRange range;                ///< to be read next
     std::shared_ptr<Pages> window;  ///< what the disk fills
     bool has_begun = false;
+    uint32_t failed_opens = 0;
     std::optional<Salvage> salvage;
     DamagedEntries damaged;   ///< once it has failed
     bool is_scanned = false;  ///< for this read

@@ -268,5 +268,20 @@ TEST_F(SmallDisk, ASegmentThatIsCreatedLateIsDurableWithItsName) {
   EXPECT_TRUE(model_of(again.store()) == tested_.model);
 }
 
+TEST_F(SmallDisk, AReadWaitsForADescriptor) {
+  fill();
+  disk_.no_descriptors = true;
+  ReadResult result;
+  ASSERT_FALSE(tested_.store().read({Uid{1}, Index{1}, Index{1}}, 7, result).value());
+  tested_.events.clear();
+  for (int i = 0; i < 5; ++i) tested_.poll();
+
+  disk_.no_descriptors = false;
+  for (int i = 0; i < 5; ++i) tested_.poll();
+
+  ASSERT_EQ(tested_.events.size(), 1u);
+  EXPECT_TRUE(std::get<ReadDone>(tested_.events[0]).result.ok());
+}
+
 }  // namespace
 }  // namespace strandlog::store
