@@ -53,6 +53,7 @@ TOPIC_SETTINGS = {"max.message.bytes": "500000", "retention.ms": "-1"}
 RECORDS, TRIMMED, COMMITTED = 6000, 1000, 2500
 DELETED, ASSIGNMENT = 7, b"all partitions"
 STEP_KEYS = 3000
+SLOW = [b"in a short tail", b"of a checkpoint"]
 KEYED = [b"k%d:v%d" % (i % 7, i) for i in range(50)]
 LARGE = [b"%d " % i + b"y" * 200_000 for i in range(8)]
 HUGE = b"z" * (12 << 20)
@@ -304,6 +305,12 @@ def check_chosen_delay(k):
     )
 
 
+def require_short_tail(k):
+    """Feature level 23: the records of the topic "slow" lie only in checkpoints."""
+    segments = pathlib.Path(k.data(1), "partitions").glob("*/*.seg")
+    c.require(not any(SLOW[0] in path.read_bytes() for path in segments), "slow has a segment")
+
+
 def add_backup(k, programs):
     """Feature level 12: a restored topic, and an archive that the fixture keeps in the data directory."""
     k.stop()
@@ -460,17 +467,23 @@ def add_repair_state(k):
 
 def make(programs, name):
     with Daemons() as k:
-        start(k, programs=programs)
+        start(k, "--direct.write.bytes=4MiB", programs=programs)  # so that the journal fills
         k.wait_healthy()
         k.on_cluster(
             "topic", "create", "long", *(f"--config={key}={value}" for key, value in TOPIC_SETTINGS.items())
         )
         k.on_cluster("topic", "create", "keyed", "-p", "3")
+        k.on_cluster("topic", "create", "slow", "--config=retention.ms=-1")
+        k.produce("slow", b"\n".join(SLOW), "-z", "none")
         k.on_cluster("topic", "create", "deleted")
         k.on_cluster("topic", "delete", "deleted")
         for first in range(0, RECORDS, 500):
             k.produce("long", b"".join(record(i) + b"\n" for i in range(first, first + 500)), "-z", "none")
         k.on_cluster("topic", "trim", "long", "--before", str(TRIMMED), "--yes")
+        c.wait_for("a checkpoint", lambda: k.counters(1)["checkpoints_total"] > 0)
+        k.stop()
+        start(k, programs=programs)
+        k.wait_healthy()
         k.on_cluster("offsets", "set", "readers", "long", "--to", str(COMMITTED), "--yes")
         add_kafka_state(k)
         add_queue(k)
@@ -492,6 +505,7 @@ def make(programs, name):
         add_unfinished_pass(k, programs)
         k.produce("keyed", b"\n".join(KEYED), "-K", ":", "-z", "zstd")  # in the journal alone
         k.stop()
+        require_short_tail(k)
         subprocess.run(
             [
                 "tar",
@@ -523,12 +537,15 @@ def check_contents(k, appended, level):
         "ordered": 15,
         "restored": 12,
         "retries": 22,
+        "slow": 23,
         "steps": 8,
         "table": 7,
         "tasks": 21,
         "tiered": 13,
     }
     c.require(k.topics(1) == [name for name, first in first_levels.items() if first <= level], k.topics(1))
+    if level >= 23:
+        c.require(k.lines("slow") == SLOW, "the records of slow differ")
     if level >= 22:
         check_chosen_delay(k)
     if level >= 21:
