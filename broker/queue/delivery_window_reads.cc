@@ -327,13 +327,29 @@ uint64_t DeliveryWindow::drop_below(Offset start) {
   if (state_.first_unfinished() >= start) return 0;
   const uint64_t done = state_.done_count();
   end_unloaded_turns({}, start);
-  while (!slots_.empty() && slots_.begin()->first < start) finish(slots_.begin());
+  // A worker still runs a job whose record is gone, so the job keeps its key's turn.
+  Offset gone_from = state_.start();
+  const auto end_jobs_below = [&](Offset end) {
+    const DeliveryRange* known = state_.find(gone_from);
+    if (known == nullptr || known->status != DeliveryRange::Status::kDone || known->end < end)
+      change({gone_from, end});
+  };
+  for (auto next = slots_.begin(); next != slots_.end() && next->first < start;) {
+    const auto slot = next++;
+    if (slot->second.place == Place::kLocked &&
+        by_key_.contains({slot->second.record.key, slot->first})) {
+      end_jobs_below(slot->first);
+      gone_from = slot->first.plus(1);
+    } else {
+      finish(slot);
+    }
+  }
   while (!unloaded_.all().empty() && unloaded_.all().begin()->first < start) {
     UnloadedJobs::Range range = unloaded_.take(unloaded_.all().begin()->first);
     range.begin = start;
     unloaded_.add(range);
   }
-  change({state_.start(), start});
+  end_jobs_below(start);
   cursor_ = std::max(cursor_, start);
   uint64_t dropped =
       state_.done_count() - done +

@@ -166,6 +166,28 @@ TEST_F(DeliveryWindowTest, RetentionCountsWhatWasUnfinished) {
   EXPECT_EQ(window_.cursor(), Offset{10});
 }
 
+TEST_F(DeliveryWindowTest, ADeletedJobHoldsUpItsKeyWhileAWorkerHasIt) {
+  open({{wire::kQueueKeyOrder, "true"}}, {7, 7, 8, 0, 7, 8});
+  ASSERT_EQ(take(), (Offsets{0, 2, 3}));
+  EXPECT_EQ(window_.drop_below({4}), 2U);
+  window_.forget_changes();
+  EXPECT_EQ(window_.drop_below({4}), 0U);
+  EXPECT_FALSE(window_.has_changes()) << "the leader would write its state in every step";
+  wait(29'999);
+  ASSERT_TRUE(acknowledge(2, kRenew));
+  EXPECT_EQ(take(2), Offsets{});
+
+  ASSERT_TRUE(acknowledge(0, kAccept));
+  wait(1);
+  EXPECT_EQ(window_.drop_below({4}), 0U);
+  EXPECT_EQ(take(2), Offsets{4});
+
+  wait(29'999);
+  EXPECT_EQ(window_.drop_below({4}), 1U) << "its lock has expired";
+  EXPECT_EQ(take(2), Offsets{5});
+  EXPECT_EQ(window_.state().first_unfinished(), Offset{4});
+}
+
 TEST_F(DeliveryWindowTest, OnlyAnIsolatedJobIsBlamedForAVanishedWorker) {
   const SettingMap configs = {{wire::kQueueCountsFailures, "true"},
                               {wire::kQueueDeliveryLimit, "1"}};
