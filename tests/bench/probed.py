@@ -29,7 +29,10 @@ class Probed(c.Cluster):  # type: ignore[misc]
         with open(self.path("probe"), "w+b") as file:
             file.truncate(ctypes.sizeof(Probe))
             self.probe = Probe.from_buffer(mmap.mmap(file.fileno(), 0))
-        self.env |= {"LD_PRELOAD": os.path.join(c.BIN, "cost_probe.so"), "COST_PROBE_FILE": self.path("probe")}
+        self.env |= {
+            "LD_PRELOAD": os.path.join(c.BIN, "cost_probe.so"),
+            "COST_PROBE_FILE": self.path("probe"),
+        }
         self.pids: list[int] = []
 
     def __enter__(self) -> "Probed":
@@ -78,7 +81,9 @@ class Writer:
         value, errors = self.dice.randbytes(size), []
         for sent in range(1, records + 1):
             partition = self.dice.randrange(self.partitions)
-            self.client.produce(self.topic, value, partition=partition, callback=lambda e, _: errors.append(e))
+            self.client.produce(
+                self.topic, value, partition=partition, callback=lambda e, _: errors.append(e)
+            )
             if sent % at_once == 0 or sent == records:
                 c.require(self.client.flush(120) == 0 and not any(errors), "records were not acknowledged")
                 errors.clear()

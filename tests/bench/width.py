@@ -140,7 +140,9 @@ def creation(programs: str) -> Figures:
         costs = []
         for number in range(100):
             before = k.loops_us()
-            (created,) = admin.create_topics([confluent_kafka.admin.NewTopic(f"{prefix}{number}", 1)]).values()
+            (created,) = admin.create_topics(
+                [confluent_kafka.admin.NewTopic(f"{prefix}{number}", 1)]
+            ).values()
             created.result(60)
             costs.append((k.loops_us() - before) / 1000)
         return statistics.median(costs)
@@ -182,7 +184,18 @@ def idle(programs: str) -> Figures:
 
 PARTS = {
     part.__name__.replace("_", "-"): part
-    for part in (padding, opens, sessionless, catch_up, catch_up_memory, wide_load, messages, creation, iterations, idle)
+    for part in (
+        padding,
+        opens,
+        sessionless,
+        catch_up,
+        catch_up_memory,
+        wide_load,
+        messages,
+        creation,
+        iterations,
+        idle,
+    )
 }
 
 
@@ -201,7 +214,9 @@ def main() -> None:
             turns = [[PARTS[name](build) for build in builds] for _ in range(max(options.repetitions, 1))]
         for figure in turns[0][0]:
             medians = (statistics.median(run[figure] for run in runs) for runs in zip(*turns, strict=True))
-            print(f"| {name} | {figure} |", " | ".join(f"{median:.2f}" for median in medians), "|", flush=True)
+            print(
+                f"| {name} | {figure} |", " | ".join(f"{median:.2f}" for median in medians), "|", flush=True
+            )
 
 
 if __name__ == "__main__":
