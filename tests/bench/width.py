@@ -206,6 +206,7 @@ def main() -> None:
     parser.add_argument("--baseline", metavar="DIR", type=os.path.abspath, help="an earlier build")
     parser.add_argument("--repetitions", type=int, default=3, help="default 3")
     options = parser.parse_args()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that no broker stays behind
     builds = [c.BIN, options.baseline] if options.baseline else [c.BIN]
     print("| Part | Figure | This build |" + " Baseline |" * (len(builds) - 1))
     print("|---" * (2 + len(builds)) + "|")
