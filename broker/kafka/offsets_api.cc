@@ -1,4 +1,7 @@
 // ListOffsets, OffsetForLeaderEpoch and DeleteRecords: the ends of partitions.
+#include <utility>
+
+#include "broker/catalog/leader_epochs.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/common/topic_settings.h"
 #include "broker/kafka/apis.h"
@@ -105,14 +108,21 @@ Task<kafka::ListOffsetsResponse> serve(const KafkaCall& call, kafka::ListOffsets
 
 // A consumer asks this to find out whether records that it has read were truncated. It reads only
 // committed records, and Raft never truncates those, so the confirmed end serves for every epoch.
+// An epoch from before the topic took its name may belong to a deleted topic, and a consumer that
+// moved to the end would skip the new one's records. So that epoch has no end. The consumer keeps
+// its position, and follows `auto.offset.reset` if that is out of range, as it does with Kafka.
 Task<kafka::OffsetForLeaderEpochResponse> serve(const KafkaCall& call,
                                                 kafka::OffsetForLeaderEpochRequest request) {
   kafka::OffsetForLeaderEpochResponse response;
   auto targets = resolve_partitions(call.backend.catalog(), request, response);
   const auto ends = co_await confirmed_ends(call.backend, targets);
   for (size_t i = 0; i < targets.size(); ++i) {
-    targets[i].answered->leader_epoch = targets[i].asked->leader_epoch;
-    targets[i].answered->end_offset = kafka_offset(ends[i].end);
+    const int32_t epoch = targets[i].asked->leader_epoch;
+    const LeaderEpochs epochs(call.backend.catalog(), targets[i].where.topic);
+    // Every base is at least kUnheardTerms, so lower epochs are bare terms or another cluster's.
+    const bool is_former = std::cmp_greater(epoch, kUnheardTerms) && epoch < epochs.of(Term{});
+    targets[i].answered->leader_epoch = epoch;
+    targets[i].answered->end_offset = is_former ? INT64_MAX : kafka_offset(ends[i].end);
   }
   co_return response;
 }

@@ -129,5 +129,29 @@ def test_a_recreated_topic_has_no_lower_leader_epoch():
         c.require(epochs == sorted(set(epochs)), f"running clients would ignore a leader: {epochs}")
 
 
+def test_a_position_in_a_deleted_topic_is_not_cut_to_the_end_of_its_successor():
+    """The consumer would skip all records so far. As in Kafka, its fetch must be out of range instead."""
+    with c.Cluster(1) as k:
+
+        def create_with(records):
+            k.on_cluster("topic", "create", "t")
+            web.produce(k, "t", b"x\n" * records)
+            with wire.Connection(k, 1) as connection:
+                (topic,) = table.call(connection, "Metadata", topics=[{"name": "t"}])["topics"]
+            return topic["partitions"][0]["leader_epoch"]
+
+        def end_of(epoch):
+            asked = [{"name": "t", "partitions": [{"index": 0, "leader_epoch": epoch}]}]
+            with wire.Connection(k, 1) as connection:
+                (topic,) = table.call(connection, "OffsetForLeaderEpoch", topics=asked)["topics"]
+            return topic["partitions"][0]["end_offset"]
+
+        old = create_with(5)
+        k.on_cluster("topic", "delete", "t")
+        new = create_with(3)
+        c.require(end_of(old) >= 5, f"the consumer moves from offset 5 to {end_of(old)}")
+        same([end_of(new), end_of(0)], [3, 3])
+
+
 if __name__ == "__main__":
     cases.main(__file__)
