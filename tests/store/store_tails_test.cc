@@ -171,7 +171,7 @@ TEST_F(ShortTails, SpillInWholePages) {
 
   EXPECT_EQ(disk_.bytes_of(segment_file_path(Uid{1}, {Index{1}, Term{1}})).size(), 3 * kPageBytes);
   EXPECT_EQ(store().figures().unsegmented_bytes, 2 * 400u);
-  EXPECT_EQ(store().padding_of(Uid{1}), 3 * kPageBytes - 20 * 400);
+  EXPECT_EQ(store().padding_of(Uid{1}), 3 * kPageBytes - uint64_t{20} * 400);
   expect_survives_power_cut();
 }
 
