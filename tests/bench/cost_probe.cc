@@ -18,6 +18,7 @@
 #include <thread>
 
 struct epoll_event;
+struct pollfd;
 
 namespace {
 
@@ -36,6 +37,17 @@ thread_local bool is_loop = false;
 template <class Function>
 Function* original(Function* /*replacement*/, const char* name) {
   return reinterpret_cast<Function*>(dlsym(RTLD_NEXT, name));
+}
+
+void end_iteration() {
+  static int64_t began_us = 0;
+  if (!is_loop) return;
+  timespec used{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  const int64_t now_us = used.tv_sec * 1'000'000 + used.tv_nsec / 1000;
+  if (now_us - began_us > probe->longest_iteration_us)
+    probe->longest_iteration_us = now_us - began_us;
+  began_us = now_us;
 }
 
 __attribute__((constructor)) void attach() {
@@ -107,16 +119,16 @@ int openat(int directory, const char* path, int flags, ...) {
 // The loop calls it between iterations.
 int epoll_wait(int epoll, epoll_event* events, int count, int timeout_ms) {
   static const auto next = original(epoll_wait, "epoll_wait");
-  static int64_t began_us = 0;
-  if (is_loop) {
-    timespec used{};
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    const int64_t now_us = used.tv_sec * 1'000'000 + used.tv_nsec / 1000;
-    if (now_us - began_us > probe->longest_iteration_us)
-      probe->longest_iteration_us = now_us - began_us;
-    began_us = now_us;
-  }
+  end_iteration();
   return next(epoll, events, count, timeout_ms);
+}
+
+// The loop waits here while connections come and go. libzmq polls single sockets within an
+// iteration.
+int poll(pollfd* items, unsigned long count, int timeout_ms) {
+  static const auto next = original(poll, "poll");
+  if (count > 1) end_iteration();
+  return next(items, count, timeout_ms);
 }
 
 }  // extern "C"
