@@ -2,6 +2,7 @@
 #include "broker/queue/delivery_window.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "base/mutant.h"
@@ -94,8 +95,10 @@ void DeliveryWindow::change(const DeliveryRange& range) {
 void DeliveryWindow::store(const Slot& slot, DeliveryRange::Status status, int64_t retry_at_ms,
                            Member member) {
   const Offset offset = slot.record.offset;
+  const bool has_own_delay = slot.has_own_delay && retry_at_ms != 0;
   change({offset, offset.plus(1), status, slot.deliveries, retry_at_ms, member, slot.excused,
-          state_.is_extended ? slot.abandons : uint8_t{0}, slot.has_own_delay && retry_at_ms != 0});
+          state_.is_extended ? slot.abandons : uint8_t{0}, has_own_delay,
+          has_own_delay ? slot.own_delay_bits : uint8_t{0}});
 }
 
 QueueUpdate DeliveryWindow::changes(const std::string& queue, Index id) const {
@@ -228,6 +231,8 @@ void DeliveryWindow::retry(Slots::iterator slot, int64_t max_delay_ms,
       own_delay_ms ? static_cast<int64_t>(std::min(*own_delay_ms, wire::kMaxReleaseDelayMs))
                    : std::min(rule_.retry_delay_ms(failed.failures()), max_delay_ms);
   failed.has_own_delay = own_delay_ms && stores_own_delays_;
+  failed.own_delay_bits = static_cast<uint8_t>(
+      stores_delay_lengths_ ? std::bit_width(static_cast<uint64_t>(delay_ms)) : 0);
   failed.retry_at = time_.now.plus_ms(delay_ms);
   store(failed, DeliveryRange::Status::kRetry,
         delay_ms == 0 ? 0 : std::max<int64_t>(time_.wall_ms + delay_ms, 0));

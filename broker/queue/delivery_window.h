@@ -61,6 +61,8 @@ class DeliveryWindow {
   void extend();
   /// Lets the next leader know which delays a worker has chosen. Requires feature level 22.
   void store_own_delays() { stores_own_delays_ = true; }
+  /// And about how long they were. Requires kLevelDelayLengths.
+  void store_delay_lengths() { stores_delay_lengths_ = true; }
   /// Forgets all that is not in state(), as a new leader would.
   void rewind();
   /// Ends the locks and delays whose time has come. The other calls use this time too.
@@ -216,6 +218,7 @@ class DeliveryWindow {
     bool has_turn = true;  ///< one slot of each key has it
     bool was_excused = false;
     bool has_own_delay = false;
+    uint8_t own_delay_bits = 0;
     bool was_parked = false;  ///< in the schedule
     bool is_unread = false;
 
@@ -329,6 +332,7 @@ class DeliveryWindow {
   bool has_stale_begin_ = false;        ///< the schedule's first job may have been released
   std::optional<Time> reorder_behind_;  ///< see Schedule::has_lost_jobs
   bool stores_own_delays_ = false;
+  bool stores_delay_lengths_ = false;
   std::vector<DeliveryRange> changes_;
   bool has_new_counts_ = false;  ///< the state's `forgotten`, `partitions`, `growths` or `schedule`
 };

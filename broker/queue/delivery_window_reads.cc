@@ -38,8 +38,10 @@ void DeliveryWindow::rewind() {
     unloaded_.add({std::exchange(cursor_, range.end), range.begin});
     if (range.status == DeliveryRange::Status::kDone) continue;
     // The previous leader's clock may have been wrong.
+    const int64_t longest_own_ms = range.own_delay_bits != 0 ? int64_t{1} << range.own_delay_bits
+                                                             : int64_t{wire::kMaxReleaseDelayMs};
     const int64_t longest_ms = range.has_own_delay
-                                   ? int64_t{wire::kMaxReleaseDelayMs}
+                                   ? longest_own_ms
                                    : rule_.retry_delay_ms(range.deliveries - range.excused);
     const int64_t wait_ms = std::clamp<int64_t>(range.retry_at_ms - time_.wall_ms, 0, longest_ms);
     unloaded_.add({range.begin, range.end, time_.now.plus_ms(wait_ms), range.retry_at_ms,
@@ -257,6 +259,7 @@ void DeliveryWindow::load(const QueuedRecord& record, Time retry_at, bool is_unr
   slot.excused = known->excused;
   slot.abandons = known->abandons;
   slot.has_own_delay = known->has_own_delay;
+  slot.own_delay_bits = known->own_delay_bits;
   if (known->is_dying()) return give_up(added, known->status);
   if (known->status != DeliveryRange::Status::kLocked) return enqueue(slot);
   inheritors_.insert(known->member);

@@ -104,6 +104,7 @@ void QueueReader::advance(const Replica& replica, size_t queues) {
   if (context_.turn.now >= demand_ends_) demand_ = 0;
   if (context_.catalog.feature_level() >= kLevelSafeQueues) window_.extend();
   if (context_.catalog.feature_level() >= kLevelJobIndexes) window_.store_own_delays();
+  if (context_.catalog.feature_level() >= kLevelDelayLengths) window_.store_delay_lengths();
   window_.set_time(time());
   const bool is_copy = follows_link();
   // A copy that changes its schedule needs a new index when the link replaces it.

@@ -9,7 +9,8 @@ namespace {
 
 constexpr uint8_t kWholeUpdate = 1, kExtendedUpdate = 2, kCopiedUpdate = 4, kScheduledUpdate = 8;
 constexpr uint8_t kKeylessSpan = 1, kSpanPrecedesKeyed = 2;
-constexpr uint8_t kStatusWithOwnDelay = 6;
+constexpr uint8_t kStatusWithOwnDelay = 6, kStatusWithDelayLength = 7;
+constexpr uint8_t kMaxDelayBits = 62;
 
 Error malformed_queue_entry() { return {Code::kCorruption, "malformed delivery state"}; }
 
@@ -17,7 +18,11 @@ void write_delivery_range(store::FieldWriter& writer, const QueueUpdate& update,
                           const DeliveryRange& range) {
   writer.varint(range.begin.value - update.start.value);
   writer.varint(range.end.value - range.begin.value);
-  writer.number(range.has_own_delay ? kStatusWithOwnDelay : static_cast<uint8_t>(range.status));
+  if (range.own_delay_bits != 0) {
+    writer.number(kStatusWithDelayLength).number(range.own_delay_bits);
+  } else {
+    writer.number(range.has_own_delay ? kStatusWithOwnDelay : static_cast<uint8_t>(range.status));
+  }
   if (range.status == DeliveryRange::Status::kDone) return;
   writer.varint(range.deliveries).varint(static_cast<uint64_t>(range.retry_at_ms));
   if (range.status == DeliveryRange::Status::kLocked) writer.number(range.member);
@@ -130,9 +135,13 @@ class UpdateReader {
     const auto [begin, end] = offsets();
     is_valid_ &= begin < end;
     const uint8_t status =
-        byte(is_extended ? kStatusWithOwnDelay : static_cast<uint8_t>(Status::kLocked));
+        byte(is_extended ? kStatusWithDelayLength : static_cast<uint8_t>(Status::kLocked));
     DeliveryRange range{start.plus(begin.value), start.plus(end.value)};
-    range.has_own_delay = status == kStatusWithOwnDelay;
+    range.has_own_delay = status >= kStatusWithOwnDelay;
+    if (status == kStatusWithDelayLength) {
+      range.own_delay_bits = byte(kMaxDelayBits);
+      is_valid_ &= range.own_delay_bits != 0;
+    }
     range.status = range.has_own_delay ? Status::kRetry : static_cast<Status>(status);
     if (range.status == Status::kDone) return range;
     range.deliveries = static_cast<uint16_t>(number(INT16_MAX - 1));

@@ -7,12 +7,15 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/version.h"
 #include "broker/queue/dead_jobs.h"
 #include "broker/queue/parked_keys.h"
 #include "broker/queue/parked_spans.h"
 #include "broker/queue/schedule.h"
 
 namespace strandlog::broker {
+
+constexpr uint32_t kLevelDelayLengths = kLevelShortTails;
 
 struct DeliveryRange {
   enum class Status : uint8_t {
@@ -32,6 +35,9 @@ struct DeliveryRange {
   uint16_t excused = 0;  ///< deliveries that were no failure of the job
   uint8_t abandons = 0;  ///< deliveries in a row that ended without an acknowledgement
   bool has_own_delay = false;  ///< with kRetry, from feature level 22: a worker chose the time
+  /// From kLevelDelayLengths: that delay was below 2^bits ms. 0: unknown. It limits the wait if the
+  /// clock that gave `retry_at_ms` was ahead.
+  uint8_t own_delay_bits = 0;
   bool operator==(const DeliveryRange&) const = default;
 
   /// The records wait for the dead-letter topic.
@@ -40,8 +46,8 @@ struct DeliveryRange {
            status == Status::kUnreadableTime;
   }
   bool is_continued_by(const DeliveryRange& next) const {
-    return next == DeliveryRange{end,    next.end, status,   deliveries,   retry_at_ms,
-                                 member, excused,  abandons, has_own_delay};
+    return next == DeliveryRange{end,    next.end, status,   deliveries,    retry_at_ms,
+                                 member, excused,  abandons, has_own_delay, own_delay_bits};
   }
 };
 

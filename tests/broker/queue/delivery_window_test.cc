@@ -188,6 +188,24 @@ TEST_F(DeliveryWindowTest, ADeletedJobHoldsUpItsKeyWhileAWorkerHasIt) {
   EXPECT_EQ(window_.state().first_unfinished(), Offset{4});
 }
 
+TEST_F(DeliveryWindowTest, AChosenDelayDoesNotGrowByTheErrorOfTheLastLeadersClock) {
+  now_ms_ = 3'600'000;
+  open({}, {0});
+  window_.store_own_delays();
+  window_.store_delay_lengths();
+  take();
+  ASSERT_TRUE(window_.acknowledge({{{0}, 1, kRelease, 700}}, 1).ok());
+  EXPECT_EQ(window_.state().feature_level(), kLevelDelayLengths);
+
+  window_ = DeliveryWindow(import_delivery(export_delivery(window_.state())).value(), {}, {});
+  now_ms_ = 0;
+  open({}, {0});
+  wait(699);
+  EXPECT_EQ(take(), Offsets{});
+  wait(701);
+  EXPECT_EQ(take(), Offsets{0});
+}
+
 TEST_F(DeliveryWindowTest, OnlyAnIsolatedJobIsBlamedForAVanishedWorker) {
   const SettingMap configs = {{wire::kQueueCountsFailures, "true"},
                               {wire::kQueueDeliveryLimit, "1"}};
