@@ -59,7 +59,7 @@ class HttpServerTest : public testing::Test, public Handler {
     return start.substr(start.size() - 3);
   }
 
-  uint16_t port_ = 61'000;
+  uint16_t port_ = 62'000;  // tools_test runs beside this one, and needs those from 61,000
   std::latch all_wait_{Server::kActionThreads}, released_{1};
   std::array<int, Server::kActionThreads> waiting_{};
   std::atomic<int> changes_ = 0;
