@@ -6,6 +6,7 @@ strandlog_library(broker
     api/change_text.cc
     api/coordinators.cc
     api/describe_access.cc
+    api/describe_settings.cc
     api/dispatcher.cc
     api/forwarder.cc
     api/inspector.cc

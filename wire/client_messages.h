@@ -22,6 +22,7 @@
 #include "wire/link/messages.h"
 #include "wire/queue/messages.h"
 #include "wire/security/messages.h"
+#include "wire/settings/messages.h"
 
 namespace strandlog::wire {
 
@@ -320,19 +321,18 @@ struct ReportSizesRequest {
   bool operator==(const ReportSizesRequest&) const = default;
 };
 
-using RequestVariant =
-    std::variant<MetadataRequest, ProduceRequest, FetchRequest, ListOffsetsRequest,
-                 CreateTopicRequest, DeleteTopicRequest, DescribePartitionsRequest, StatusRequest,
-                 FoundRequest, AlterTopicRequest, TrimRequest, WantBrokerRequest,
-                 MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest, WriteOffRequest,
-                 ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
-                 DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
-                 SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest,
-                 AlterAccessRequest, DescribeAccessRequest, CompactRequest, TransactionRequest,
-                 WriteMarkersRequest, DescribeTransactionsRequest, ChangeConfigs,
-                 UndeleteTopicRequest, CountRecordsRequest, QueueFetchRequest, QueueOffsetsRequest,
-                 QueueHeartbeatRequest, AlterQueueRequest, DescribeQueuesRequest, BackupRequest,
-                 BackupStepRequest, LinkRequest, LinkStepRequest, RestoreState, RepairRequest>;
+using RequestVariant = std::variant<
+    MetadataRequest, ProduceRequest, FetchRequest, ListOffsetsRequest, CreateTopicRequest,
+    DeleteTopicRequest, DescribePartitionsRequest, StatusRequest, FoundRequest, AlterTopicRequest,
+    TrimRequest, WantBrokerRequest, MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest,
+    WriteOffRequest, ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
+    DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
+    SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest, AlterAccessRequest,
+    DescribeAccessRequest, CompactRequest, TransactionRequest, WriteMarkersRequest,
+    DescribeTransactionsRequest, ChangeConfigs, UndeleteTopicRequest, CountRecordsRequest,
+    QueueFetchRequest, QueueOffsetsRequest, QueueHeartbeatRequest, AlterQueueRequest,
+    DescribeQueuesRequest, BackupRequest, BackupStepRequest, LinkRequest, LinkStepRequest,
+    RestoreState, RepairRequest, DescribeSettingsRequest>;
 using RequestBody = LargeVariant<RequestVariant>;
 
 struct Request {
@@ -403,6 +403,7 @@ struct MetadataAnswer {
     std::optional<WireError> error;
     std::map<std::string, std::string> settings;
     std::vector<Partition> partitions;
+    bool hides_settings = false;  ///< the user has no permission to see them
     bool operator==(const Topic&) const = default;
   };
   std::vector<Topic> topics;
@@ -679,7 +680,8 @@ using AnswerVariant =
                  CommitOffsetsAnswer, DescribeGroupsAnswer, EventsAnswer, OffsetsForTimesAnswer,
                  BalanceAnswer, DescribeAccessAnswer, TransactionAnswer, DescribeTransactionsAnswer,
                  CountRecordsAnswer, QueueFetchAnswer, QueueOffsetsAnswer, QueueHeartbeatAnswer,
-                 DescribeQueuesAnswer, BackupAnswer, BackupStepAnswer, LinkAnswer, LinkStepAnswer>;
+                 DescribeQueuesAnswer, BackupAnswer, BackupStepAnswer, LinkAnswer, LinkStepAnswer,
+                 DescribeSettingsAnswer>;
 using AnswerBody = LargeVariant<AnswerVariant>;
 
 struct Answer {

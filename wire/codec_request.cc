@@ -10,6 +10,12 @@ static size_t configs_in(schema::Request::Body::Reader body) {
   if (body.isCreateTopic()) return body.getCreateTopic().getSettings().size();
   if (body.isAlterTopic()) return body.getAlterTopic().getSet().size();
   if (body.isAlterQueue()) return body.getAlterQueue().getConfigs().size();
+  if (body.isDescribeSettings()) {
+    const auto request = body.getDescribeSettings();
+    size_t most = request.getSetDefaults().size();
+    for (const auto item : request.getItems()) most = std::max<size_t>(most, item.getSet().size());
+    return most;
+  }
   return body.isChangeConfigs() ? body.getChangeConfigs().getSet().size() : 0;
 }
 

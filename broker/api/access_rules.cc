@@ -86,6 +86,14 @@ class AccessRules {
     if (request.partitions != 0 && request.set.empty() && request.unset.empty()) return {};
     return on_topic(Operation::kAlterConfigs, request.name);
   }
+  Result<void> check(const wire::DescribeSettingsRequest& request) {
+    for (const auto& item : request.items) {
+      if (item.is_new) continue;
+      TRY(item.topic.empty() ? on_cluster(Operation::kDescribeConfigs)
+                             : on_topic(Operation::kDescribeConfigs, item.topic));
+    }
+    return {};
+  }
 
   // ---- groups
   Result<void> check(const wire::GroupHeartbeatRequest& request) {
@@ -389,8 +397,9 @@ Result<void> AccessRules::check(wire::MetadataRequest& request) {
     answer->may_hide_topics =
         !authorizer.allows(principal, Access::topic(Operation::kDescribe, security::kWildcard));
     for (auto& topic : answer->topics) {
-      if (!authorizer.allows(principal, Access::topic(Operation::kDescribeConfigs, topic.name)))
-        topic.settings.clear();
+      topic.hides_settings =
+          !authorizer.allows(principal, Access::topic(Operation::kDescribeConfigs, topic.name));
+      if (topic.hides_settings) topic.settings.clear();
     }
     for (const auto& [name, error] : hidden) answer->topics.push_back({name, {}, error, {}, {}});
     if (!hidden.empty()) std::ranges::sort(answer->topics, {}, &wire::MetadataAnswer::Topic::name);

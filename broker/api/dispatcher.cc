@@ -7,6 +7,7 @@
 #include "broker/api/admin.h"
 #include "broker/api/coordinators.h"
 #include "broker/api/describe_access.h"
+#include "broker/api/describe_settings.h"
 #include "broker/api/partition_services.h"
 #include "broker/api/request_traits.h"
 #include "broker/catalog/backup_rows.h"
@@ -48,7 +49,8 @@ bool reaches_records(const wire::RequestBody& body) {
 Dispatcher::Dispatcher(const ShardContext& context, Security& security, Admin& admin,
                        ClusterServices& cluster, PartitionServices& partitions,
                        Coordinators& coordinators)
-    : self_(context.self),
+    : config_(context.config),
+      self_(context.self),
       turn_(context.turn),
       broker_state_(context.broker_state),
       catalog_(context.catalog),
@@ -387,6 +389,14 @@ void Dispatcher::route(const Call& call, const wire::ChangeConfigs& request) {
     return call.to.fail(Code::kDenied,
                         "only brokers can change sessions, queues, backups or links this way");
   cluster_.control.operate(call.to, request, call.deadline_ms);
+}
+
+void Dispatcher::route(const Call& call, const wire::DescribeSettingsRequest& request) {
+  if (!broker_state_.is_registered)
+    return call.to.fail(Code::kStale, "this broker is starting: try another broker");
+  auto described = describe_settings(catalog_, config_, request);
+  if (!described.ok()) return call.to.fail(described.error().code, described.error().text);
+  call.to.answer(std::move(*described));
 }
 
 void Dispatcher::route(const Call& call, const wire::CompactRequest& request) {

@@ -98,6 +98,7 @@ class Dispatcher {
   void route(const Call& call, const wire::FoundRequest& request);
   void route(const Call& call, const wire::AlterAccessRequest& request);
   void route(const Call& call, const wire::ChangeConfigs& request);
+  void route(const Call& call, const wire::DescribeSettingsRequest& request);
   void route(const Call& call, const wire::RestoreState& request);
   void route(const Call& call, const wire::DescribeAccessRequest& request);
   void route(const Call& call, const wire::CompactRequest& request);
@@ -114,6 +115,7 @@ class Dispatcher {
   void route(const Call& call, wire::LinkRequest& request);
   void route(const Call& call, wire::LinkStepRequest& request);
 
+  const BrokerConfig& config_;
   const Self& self_;
   const Turn& turn_;
   const BrokerState& broker_state_;

@@ -144,6 +144,9 @@ constexpr RequestTraits traits_of(const wire::RestoreState*) {
 constexpr RequestTraits traits_of(const wire::ChangeConfigs*) {
   return {"ChangeConfigs", Needs::kCluster, Audit::kChanges, kAnyClient};
 }
+constexpr RequestTraits traits_of(const wire::DescribeSettingsRequest*) {
+  return {"DescribeSettings", Needs::kCluster, Audit::kNone, kAnyClient};
+}
 constexpr RequestTraits traits_of(const wire::QueueFetchRequest*) {
   return {"QueueFetch", Needs::kCluster, Audit::kNone, kAnyClient};
 }

@@ -135,6 +135,14 @@ ConfigType dynamic_type_of(const std::string& broker_config) {
 
 }  // namespace
 
+const char* origin_name(ConfigSource source) {
+  using enum ConfigSource;
+  static const std::map<ConfigSource, const char*> kNames = {
+      {kTopic, "topic"},     {kBroker, "broker"},   {kCluster, "cluster"},
+      {kBrokerFile, "file"}, {kDefault, "default"}, {kGroup, "group"}};
+  return kNames.at(source);
+}
+
 std::vector<KafkaConfigValue> topic_configs(const BrokerConfig& config,
                                             const DynamicConfigs& dynamic,
                                             const SettingMap& settings, size_t replicas) {

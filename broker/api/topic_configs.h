@@ -21,6 +21,9 @@ enum class ConfigSource : int8_t {
   kGroup = 8
 };
 
+/// As the command and the console show it.
+const char* origin_name(ConfigSource source);
+
 struct KafkaConfigValue {
   struct Synonym {
     std::string name;

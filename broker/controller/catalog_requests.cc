@@ -98,6 +98,17 @@ Result<void> check_before_it_waits(const wire::AlterTopicRequest& request, uint3
 
 }  // namespace
 
+Result<void> check_topic_change(const Catalog& catalog, const CatalogTopic* topic,
+                                const SettingMap& set, const std::vector<std::string>& unset) {
+  TRY(check_setting_changes(set, unset));
+  TRY(check_reserved_configs({}, set, unset));
+  if (topic != nullptr) {
+    TRY(check_changeable(topic->name));
+    TRY(check_change_of_copy(catalog, {}, {topic->name, set, unset}));
+  }
+  return check_level_of(set, catalog);
+}
+
 void TopicRequests::handle(const ReplyTo& to, const wire::CreateTopicRequest& request,
                            uint32_t deadline_ms) {
   if (request.name == wire::kGroupsTopic) return create_groups_topic(to, deadline_ms);

@@ -19,6 +19,11 @@
 
 namespace strandlog::broker {
 
+/// What the controller would say to a client's change of these settings. `topic` is null for a new
+/// topic.
+Result<void> check_topic_change(const Catalog& catalog, const CatalogTopic* topic,
+                                const SettingMap& set, const std::vector<std::string>& unset);
+
 /// Responds when the request's command has been applied. Creations and alterations run one at a
 /// time, because their IDs come from the applied catalog; at most 1000 wait.
 class TopicRequests {

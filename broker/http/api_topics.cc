@@ -132,17 +132,11 @@ Result<Json> get_topic_settings(ClusterReader& cluster, const std::string& name)
     configs = broker::topic_configs(here.config(), here.catalog().configs(), topic.settings,
                                     topic.partitions.front().copies);
   }));
-  using enum broker::ConfigSource;
-  static const std::map<broker::ConfigSource, const char*> kSources = {{kTopic, "topic"},
-                                                                       {kBroker, "broker"},
-                                                                       {kCluster, "cluster"},
-                                                                       {kBrokerFile, "file"},
-                                                                       {kDefault, "default"}};
   Json list = Json::array();
   for (const auto& config : configs) {
     list.push_back({{"name", config.name},
                     {"value", config.value},
-                    {"source", kSources.at(config.source)},
+                    {"source", broker::origin_name(config.source)},
                     {"has_effect", broker::find_topic_config(config.name)->has_effect}});
   }
   return Json{{"topic", name}, {"settings", std::move(list)}};

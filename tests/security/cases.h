@@ -214,6 +214,10 @@ class Cases {
         {{{kBroker}, {{"num.io.threads", "8"}}}, {cluster(kAlterConfigs)}},
         {{{kGroup, kSecretGroup}, {}, {"consumer.session.timeout.ms"}}, {group(kAlterConfigs)}}};
   }
+  List<wire::DescribeSettingsRequest> of(Type<wire::DescribeSettingsRequest>) const {
+    return {{{{{""}}}, {cluster(kDescribeConfigs)}},
+            {{{{kSecretTopic}}}, {topic(kDescribeConfigs)}}};
+  }
   List<wire::AlterAccessRequest> of(Type<wire::AlterAccessRequest>) const {
     return {{{{.users = {{wire::UserChange::Action::kCreate, {"new-1", {}, {}, true}}}}},
              {cluster(kAlter)}},
