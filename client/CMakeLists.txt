@@ -27,6 +27,7 @@ strandlog_library(client_core
     lookup/coordinator.cc
     lookup/leader_plan.cc
     lookup/offset_lookup.cc
+    lookup/record_counts.cc
     lookup/transaction_session.cc
     named_settings.cc
     producer.cc

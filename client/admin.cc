@@ -105,6 +105,9 @@ Result<void> Admin::undelete_topic(const std::string& name, const std::string& i
 Result<std::map<TopicPartition, PartitionLag>> Admin::group_lag(const std::string& name) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).group_lag(name);
 }
+Result<std::vector<GroupLag>> Admin::list_group_lags() {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).list_group_lags();
+}
 Result<std::vector<TopicSummary>> Admin::list_topics() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).list_topics();
 }

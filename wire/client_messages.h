@@ -147,8 +147,9 @@ struct OffsetsForTimesRequest {
 struct CountRecordsRequest {
   struct Item {
     TopicPartition where;
-    Offset from = {};   ///< one below the log start means the log start
-    uint32_t last = 0;  ///< not 0: find that many records before `from` instead
+    Offset from = {};        ///< one below the log start means the log start
+    uint32_t last = 0;       ///< not 0: find that many records before `from` instead
+    bool finds_age = false;  ///< of the first counted record; that can take a read
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
@@ -493,6 +494,9 @@ struct CountRecordsAnswer {
     Offset end = {};
     uint64_t records = 0;
     uint64_t offsets_back = 0;  ///< with `last`: how far before `from` they begin
+    /// With `finds_age`: since the first record was appended, at least 1. 0: none, or not known.
+    uint64_t age_ms = 0;
+    uint64_t deleted = 0;  ///< with `finds_age`: the offsets between `from` and the log start
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

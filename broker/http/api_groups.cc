@@ -7,11 +7,15 @@
 namespace strandlog::http {
 namespace {
 
+Json age_or_null(uint64_t ms) { return ms > 0 ? Json(ms) : Json(); }
+
 Json group_summary(const GroupDetails& group) {
-  uint64_t lag = 0;
+  uint64_t lag = 0, oldest_unread_ms = 0, expired = 0;
   std::set<std::string> topics;
   for (const auto& position : group.positions) {
     lag += position.lag;
+    oldest_unread_ms = std::max(oldest_unread_ms, position.oldest_unread_ms);
+    expired += position.expired;
     topics.insert(position.topic);
   }
   const char* state = group.state.phase != wire::GroupPhase::kStable ? "rebalancing"
@@ -22,14 +26,16 @@ Json group_summary(const GroupDetails& group) {
           {"coordinator", group.coordinator.value},
           {"member_count", group.state.members.size()},
           {"topics", topics},
-          {"lag", lag}};
+          {"lag", lag},
+          {"oldest_unread_ms", age_or_null(oldest_unread_ms)},
+          {"expired", expired}};
 }
 
 /// With a topic, only its groups, with their lag in it.
 Result<Json> list_groups(ClusterReader& cluster, const std::optional<std::string>& topic) {
   ASSIGN(const auto coordinators, cluster.coordinators());
   bool is_complete = true;
-  ASSIGN(auto groups, cluster.groups(coordinators, is_complete));
+  ASSIGN(auto groups, cluster.groups(coordinators, is_complete, true));
   std::ranges::sort(
       groups, {}, [](const auto& group) -> const auto& { return group.state.name; });
   Json list = Json::array();
@@ -102,7 +108,9 @@ Result<Json> get_group(ClusterReader& cluster, const std::string& name) {
                        {"committed", position.committed ? Json(*position.committed) : Json()},
                        {"end", position.end ? Json(*position.end) : Json()},
                        {"lag", position.end ? Json(position.lag) : Json()},
-                       {"member", position.member}});
+                       {"member", position.member},
+                       {"oldest_unread_ms", age_or_null(position.oldest_unread_ms)},
+                       {"expired", position.expired}});
   }
   Json document = group_summary(group);
   document["members"] = std::move(members);

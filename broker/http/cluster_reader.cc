@@ -133,9 +133,9 @@ PartitionDetails ClusterReader::describe(std::vector<wire::TopicPartition> parti
   return details;
 }
 
-RecordCounts ClusterReader::count(const std::set<CountFrom>& wanted) {
+RecordCounts ClusterReader::count(const std::set<CountFrom>& wanted, bool finds_ages) {
   wire::CountRecordsRequest request;
-  for (const auto& [where, from] : wanted) request.items.push_back({where, from});
+  for (const auto& [where, from] : wanted) request.items.push_back({where, from, 0, finds_ages});
   RecordCounts counts;
   std::vector<wire::TopicPartition> on_older_brokers;
   auto next = wanted.begin();
@@ -183,7 +183,7 @@ Result<Coordinators> ClusterReader::coordinators() {
 }
 
 Result<std::vector<GroupDetails>> ClusterReader::groups(const Coordinators& coordinators,
-                                                        bool& is_complete) {
+                                                        bool& is_complete, bool finds_ages) {
   std::vector<std::tuple<bool, int64_t, wire::TopicPartition, std::string>> ranked;
   for (const auto& [partition, coordinator] : coordinators) {
     const auto listed = ask_leader<wire::DescribeGroupsAnswer>(
@@ -203,7 +203,7 @@ Result<std::vector<GroupDetails>> ClusterReader::groups(const Coordinators& coor
   for (const auto& [partition, names] : chosen) {
     if (!read_groups(*coordinators.find(partition), names, groups).ok()) is_complete = false;
   }
-  TRY(add_positions(groups));
+  TRY(add_positions(groups, finds_ages));
   return groups;
 }
 
@@ -221,11 +221,11 @@ Result<GroupDetails> ClusterReader::group(const std::string& name) {
   TRY(gateway_.inspect(
       [&](const broker::Inspector& here) { coordinator = here.leader_of(where); }));
   std::vector<GroupDetails> groups = {{std::move(described.groups.front()), coordinator, {}}};
-  TRY(add_positions(groups));
+  TRY(add_positions(groups, true));
   return std::move(groups.front());
 }
 
-Result<void> ClusterReader::add_positions(std::vector<GroupDetails>& groups) {
+Result<void> ClusterReader::add_positions(std::vector<GroupDetails>& groups, bool finds_ages) {
   struct Topic {
     std::string name;
     size_t partitions = 0;  ///< 0 if the topic was deleted
@@ -250,7 +250,7 @@ Result<void> ClusterReader::add_positions(std::vector<GroupDetails>& groups) {
     for (const auto& [where, one] : wire::positions_of(group.state, partitions_of))
       wanted.insert({where, one.committed.value_or(Offset{})});
   }
-  const RecordCounts counts = count(wanted);
+  const RecordCounts counts = count(wanted, finds_ages);
   for (GroupDetails& group : groups) {
     for (const auto& [where, one] : wire::positions_of(group.state, partitions_of)) {
       GroupDetails::Position& position = group.positions.emplace_back();
@@ -262,6 +262,8 @@ Result<void> ClusterReader::add_positions(std::vector<GroupDetails>& groups) {
       if (counted == counts.end()) continue;
       position.end = counted->second.end.value;
       position.lag = counted->second.records;
+      position.oldest_unread_ms = counted->second.age_ms;
+      if (one.committed) position.expired = counted->second.deleted;
     }
   }
   return {};

@@ -32,6 +32,8 @@ struct GroupDetails {
     std::optional<uint64_t> end;  ///< nothing: the leader did not respond
     uint64_t lag = 0;             ///< records that are still in the log
     std::string member;
+    uint64_t oldest_unread_ms = 0;  ///< 0: none, or not known
+    uint64_t expired = 0;
   };
   wire::GroupState state;
   BrokerId coordinator;
@@ -105,9 +107,10 @@ class ClusterReader {
   /// Asks the leaders. Partitions whose leader does not respond are missing from the result.
   PartitionDetails describe(std::vector<wire::TopicPartition> partitions, bool waits = false);
   /// The same for the numbers of records.
-  RecordCounts count(const std::set<CountFrom>& wanted);
+  RecordCounts count(const std::set<CountFrom>& wanted, bool finds_ages = false);
   /// The groups of these coordinators. `is_complete` becomes false if some are missing.
-  Result<std::vector<GroupDetails>> groups(const Coordinators& coordinators, bool& is_complete);
+  Result<std::vector<GroupDetails>> groups(const Coordinators& coordinators, bool& is_complete,
+                                           bool finds_ages = false);
   /// Empty before the first group.
   Result<Coordinators> coordinators();
   /// kNotFound if it has neither members nor offsets.
@@ -130,7 +133,7 @@ class ClusterReader {
   Result<void> read_groups(const Coordinators::value_type& coordinator,
                            const std::vector<std::string>& names,
                            std::vector<GroupDetails>& groups);
-  Result<void> add_positions(std::vector<GroupDetails>& groups);
+  Result<void> add_positions(std::vector<GroupDetails>& groups, bool finds_ages);
 
   Gateway& gateway_;
   broker::RouteLimits limits_;

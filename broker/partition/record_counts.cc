@@ -11,9 +11,11 @@ constexpr size_t kMaxWaitingCounts = 1000;
 constexpr size_t kMaxRunningCounts = 16;
 constexpr size_t kMaxScannedRanges = 65'536;
 constexpr size_t kRangesPerStep = 16'384;
+constexpr size_t kRangesPerAge = 64;  // what a read from memory costs
 constexpr int64_t kCountScanMs = 200;
 constexpr uint32_t kMaxArchiveWaitMs = 2000;
 constexpr uint64_t kCountReadBytes = 1u << 20;
+constexpr uint64_t kAgeReadBytes = 4096;
 }  // namespace
 
 void RecordCounts::Count::add(const Range& range) {
@@ -27,8 +29,12 @@ void RecordCounts::handle(const ReplyTo& to, const wire::CountRecordsRequest& re
     return to.fail(Code::kTooLarge, "a request can count at most 4096 partitions");
   if (counts_.size() >= kMaxWaitingCounts)
     return to.fail(Code::kBusy, "1000 requests are already counting records: retry");
-  Count count{to, turn_.now.plus_ms(deadline_ms), turn_.now.plus_ms(kCountScanMs),
-              turn_.now.plus_ms(std::min(deadline_ms / 4, kMaxArchiveWaitMs)), request};
+  Count count{to,
+              turn_.now.plus_ms(deadline_ms),
+              turn_.now.plus_ms(kCountScanMs),
+              turn_.now.plus_ms(std::min(deadline_ms / 4, kMaxArchiveWaitMs)),
+              turn_.now.plus_ms(deadline_ms / 2),
+              request};
   for (const auto& item : request.items) count.answer.items.push_back({item.where});
   counts_.push_back(std::move(count));
 }
@@ -58,7 +64,8 @@ bool RecordCounts::is_ready() const {
 
 void RecordCounts::step(Count& count) {
   count.awaits_gaps = false;
-  for (size_t ranges = 0; count.item < count.request.items.size(); ++count.item) {
+  for (size_t ranges = 0; count.item < count.request.items.size();
+       ++count.item, count.first.reset()) {
     auto& item = count.answer.items[count.item];
     const auto [replica, error] = locator_.leading(item.where);
     if (!replica || !replica->group->committed_in_term()) {
@@ -78,9 +85,17 @@ void RecordCounts::step(Count& count) {
       item.offsets_back = wire::offsets_between(tail->from, {}, asked.from);
       continue;
     }
-    asked.from = std::max(asked.from, replicas_.log_start(*replica));
+    const Offset start = replicas_.log_start(*replica);
+    if (asked.finds_age && !count.first)
+      item.deleted = wire::offsets_between(asked.from, {}, start);
+    asked.from = std::max(asked.from, start);
+    count.first = std::max(count.first.value_or(asked.from), start);
     while (asked.from < item.end) {
       if (++ranges > kRangesPerStep || !advance(count, *replica)) return;
+    }
+    while (asked.finds_age && item.records > 0 && *count.first < item.end &&
+           turn_.now < count.finds_ages_until) {
+      if ((ranges += kRangesPerAge) > kRangesPerStep || !find_age(count, *replica)) return;
     }
   }
 }
@@ -122,9 +137,63 @@ bool RecordCounts::advance(Count& count, const Replica& replica) {
 
 void RecordCounts::on_read(const store::ReadDone& event) {
   for (Count& count : counts_) {
-    if (count.reading && count.reading->ticket == event.ticket)
-      take(count, log_.finish(*std::exchange(count.reading, std::nullopt), event));
+    if (!count.reading || count.reading->ticket != event.ticket) continue;
+    const auto outcome = log_.finish(*std::exchange(count.reading, std::nullopt), event);
+    if (count.request.items[count.item].from < count.answer.items[count.item].end) {
+      take(count, outcome);
+    } else {
+      take_age(count, outcome);
+    }
   }
+}
+
+// A compacted part and a remote object have one append time, which is that of their last record.
+bool RecordCounts::find_age(Count& count, const Replica& replica) {
+  const Offset first = PartitionLog::seek_records(replica, count.first.value_or(Offset{}));
+  count.first = first;
+  if (log_.locate(replica, first) == PartitionLog::Location::kLocal) {
+    take_age(count, log_.read(replica, {.from = first,
+                                        .last = replica.commit,
+                                        .max_bytes = kAgeReadBytes,
+                                        .is_exact = true}));
+    return !count.reading;
+  }
+  int64_t appended_ms = 0;
+  const auto found = log_.seek(replica, first, [&](const PartitionLog::Summary& part) {
+    appended_ms = part.appended_ms;
+    return true;
+  });
+  count.awaits_gaps =
+      !found.ok() && found.error().code == Code::kBusy && turn_.now < count.awaits_archive_until;
+  if (!count.awaits_gaps) set_age(count, found.ok() ? appended_ms : 0);
+  return !count.awaits_gaps;
+}
+
+void RecordCounts::take_age(Count& count, const PartitionLog::Outcome& outcome) const {
+  const Offset first = count.first.value_or(Offset{});
+  const Replica* replica = locator_.leading(count.answer.items[count.item].where).replica;
+  const auto* run = std::get_if<PartitionLog::Run>(&outcome);
+  if (const auto* disk = std::get_if<PartitionLog::DiskRead>(&outcome)) {
+    count.reading = *disk;
+  } else if (const auto* lost = std::get_if<PartitionLog::Lost>(&outcome)) {
+    count.first = lost->end;
+  } else if (replica == nullptr || run == nullptr || run->end <= first) {
+    set_age(count, 0);
+  } else {
+    count.first = run->end;
+    for_each_entry(run->entries, replica->spec.group, [&](const EntryView& entry) {
+      const bool has_record = log_.count_in(entry, first) > 0;
+      if (has_record) set_age(count, entry.header.append_time_ms);
+      return !has_record;
+    });
+  }
+}
+
+void RecordCounts::set_age(Count& count, int64_t appended_ms) const {
+  count.request.items[count.item].finds_age = false;
+  if (appended_ms <= 0) return;
+  count.answer.items[count.item].age_ms =
+      static_cast<uint64_t>(std::max<int64_t>(turn_.wall_ms - appended_ms, 1));
 }
 
 void RecordCounts::take(Count& count, const PartitionLog::Outcome& outcome) {

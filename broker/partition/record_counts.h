@@ -16,7 +16,8 @@ namespace strandlog::broker {
 /// A count leaves out transaction markers, gaps and what compaction has
 /// removed. It takes what it can from the TimeIndex, and reads the rest of a log with transactions
 /// for up to 200 ms. After that, unread markers count as records, and the next request continues
-/// the reading. Sixteen requests run at a time, with one read per turn each, and 1000 wait.
+/// the reading. Sixteen requests run at a time, with one read per turn each, and 1000 wait. Ages
+/// are looked up during the first half of a request's time, and stay unknown after that.
 class RecordCounts {
  public:
   RecordCounts(const Turn& turn, const Replicas& replicas, const PartitionLocator& locator,
@@ -38,13 +39,14 @@ class RecordCounts {
   using Scan = std::tuple<GroupId, Index, Offset>;
   struct Count {
     ReplyTo to;
-    Time deadline, scans_until, awaits_archive_until;
+    Time deadline, scans_until, awaits_archive_until, finds_ages_until;
     wire::CountRecordsRequest request;  ///< each `from` advances as it is counted
     wire::CountRecordsAnswer answer = {};
     size_t item = 0;
     std::optional<PartitionLog::DiskRead> reading = {};
     Scan scan = {};  ///< of that read
     bool awaits_gaps = false;
+    std::optional<Offset> first = {};  ///< of the current item; it advances to its first record
 
     void add(const Range& range);
   };
@@ -53,6 +55,10 @@ class RecordCounts {
   /// Counts the next range of the current item. False if it has begun a read, or has to wait.
   bool advance(Count& count, const Replica& replica);
   void take(Count& count, const PartitionLog::Outcome& outcome);
+  /// Like advance(), for the age of the current item, once that is counted.
+  bool find_age(Count& count, const Replica& replica);
+  void take_age(Count& count, const PartitionLog::Outcome& outcome) const;
+  void set_age(Count& count, int64_t appended_ms) const;
   Range count_entries(const Scan& scan, const PartitionLog::Run& run);
   Range count_part(const Scan& scan, const PartitionLog::Run& run) const;
 

@@ -61,6 +61,7 @@ class AdminCore {
   Result<std::vector<GroupDescription>> list_groups();
   Result<GroupDescription> describe_group(const std::string& name);
   Result<std::map<TopicPartition, PartitionLag>> group_lag(const std::string& name);
+  Result<std::vector<GroupLag>> list_group_lags();
   Result<void> delete_group(const std::string& name);
   Result<void> set_offsets(const std::string& group,
                            const std::map<TopicPartition, int64_t>& offsets);
@@ -87,11 +88,13 @@ class AdminCore {
   struct Topics {
     std::map<TopicId, std::string> names;
     std::vector<BrokerId> coordinators;  ///< by partition of the groups' topic
+    std::map<TopicId, std::vector<BrokerId>> leaders = {};
   };
   Result<Topics> all_topics();
   Result<wire::GroupState> group_state(const std::string& name);
-  Result<void> count_lag(const std::set<TopicPartition>& led,
-                         std::map<TopicPartition, PartitionLag>& lags);
+  /// It has the lags that it got, also after an error.
+  Result<void> count_lag(const std::vector<wire::GroupState>& groups, const Topics& topics,
+                         std::vector<GroupLag>& lags);
   static GroupDescription described(const wire::GroupState& group, const Topics& topics);
   Result<wire::MetadataAnswer::Topic> await_leaders(const std::string& name);
   /// A partition with the address of its leader, empty when none is known.

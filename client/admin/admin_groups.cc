@@ -3,8 +3,7 @@
 
 #include "client/admin/admin_core.h"
 #include "client/lookup/coordinator.h"
-#include "client/lookup/leader_rounds.h"
-#include "client/lookup/offset_lookup.h"
+#include "client/lookup/record_counts.h"
 #include "client/rpc/error.h"
 
 namespace strandlog::client {
@@ -17,15 +16,15 @@ Result<AdminCore::Topics> AdminCore::all_topics() {
   Topics out;
   for (const auto& topic : answer->topics) {
     out.names[topic.id] = topic.name;
-    if (topic.name != wire::kGroupsTopic) continue;
-    for (const auto& one : topic.partitions) out.coordinators.push_back(one.leader);
+    for (const auto& one : topic.partitions) out.leaders[topic.id].push_back(one.leader);
+    if (topic.name == wire::kGroupsTopic) out.coordinators = out.leaders[topic.id];
   }
   return out;
 }
 
 // What belongs to a topic that is gone says nothing to anybody.
 GroupDescription AdminCore::described(const wire::GroupState& group, const Topics& topics) {
-  const auto& [names, coordinators] = topics;
+  const auto& [names, coordinators, leaders] = topics;
   GroupDescription out;
   out.name = group.name;
   out.generation = group.generation;
@@ -37,7 +36,12 @@ GroupDescription AdminCore::described(const wire::GroupState& group, const Topic
   std::map<std::string, size_t> places;
   for (const wire::GroupMember& member : group.members) {
     places[member.id] = out.members.size();
-    out.members.push_back({member.id, member.instance, group.topics_of(out.members.size()), {}});
+    out.members.push_back({member.id,
+                           member.instance,
+                           group.topics_of(out.members.size()),
+                           {},
+                           member.client,
+                           member.host});
   }
   for (const wire::OwnedPartition& owned : group.owners) {
     auto name = names.find(owned.where.topic);
@@ -97,54 +101,57 @@ Result<wire::GroupState> AdminCore::group_state(const std::string& name) {
 Result<std::map<TopicPartition, PartitionLag>> AdminCore::group_lag(const std::string& name) {
   const auto group = group_state(name);
   if (!group.ok()) return group.error();
-  const auto known = metadata({.topics = {}, .all = true, .complete = true});
-  if (!known.ok()) return known.error();
-  std::map<TopicId, const wire::MetadataAnswer::Topic*> topics;
-  for (const auto& topic : known->topics) topics[topic.id] = &topic;
-  const auto partitions_of = [&](const TopicId& id) {
-    return topics.contains(id) ? topics.at(id)->partitions.size() : 0;
-  };
-  std::map<TopicPartition, PartitionLag> lags;
-  std::set<TopicPartition> led;
-  for (const auto& [where, position] : wire::positions_of(*group, partitions_of)) {
-    const auto& topic = *topics.at(where.topic);
-    const TopicPartition named{topic.name, static_cast<int32_t>(where.partition)};
-    lags[named].member = position.member;
-    if (position.committed) lags[named].committed = static_cast<int64_t>(position.committed->value);
-    if (topic.partitions[where.partition].leader != BrokerId{}) led.insert(named);
-  }
-  if (const auto counted = count_lag(led, lags); !counted.ok()) return counted.error();
+  const auto topics = all_topics();
+  if (!topics.ok()) return topics.error();
+  std::vector<GroupLag> lags;
+  if (const auto counted = count_lag({*group}, *topics, lags); !counted.ok())
+    return counted.error();
+  return std::move(lags.front().partitions);
+}
+
+Result<std::vector<GroupLag>> AdminCore::list_group_lags() {
+  const auto topics = all_topics();
+  if (!topics.ok()) return topics.error();
+  const auto groups = describe_all_groups(port_, timeouts_.request_ms);
+  if (!groups.ok()) return groups.error();
+  std::vector<GroupLag> lags;
+  const auto counted = count_lag(*groups, *topics, lags);
+  if (!counted.ok() && counted.error().code == Code::kInterrupted) return counted.error();
+  std::ranges::sort(
+      lags, {}, [](const GroupLag& one) -> const auto& { return one.group.name; });
   return lags;
 }
 
-Result<void> AdminCore::count_lag(const std::set<TopicPartition>& led,
-                                  std::map<TopicPartition, PartitionLag>& lags) {
-  const auto offset = [](int64_t number) { return Offset{static_cast<uint64_t>(number)}; };
-  const auto from = [&](const TopicPartition& where) {
-    return offset(lags.at(where).committed.value_or(0));
+Result<void> AdminCore::count_lag(const std::vector<wire::GroupState>& groups, const Topics& topics,
+                                  std::vector<GroupLag>& lags) {
+  const auto partitions_of = [&](const TopicId& id) {
+    return topics.leaders.contains(id) ? topics.leaders.at(id).size() : 0;
   };
-  const auto set = [&](const TopicPartition& where, Offset end, uint64_t records) {
-    lags.at(where).end = static_cast<int64_t>(end.value);
-    lags.at(where).lag = static_cast<int64_t>(records);
-    return true;
-  };
-  LeaderRounds<wire::CountRecordsRequest, wire::CountRecordsAnswer> rounds(
-      port_, timeouts_.request_ms,
-      [&](auto& request, const auto& where, const TopicPartition& named) {
-        request.items.push_back({where, from(named)});
-      },
-      [&](const TopicPartition& where, const auto& item) {
-        return set(where, item.end, item.records);
-      });
-  const auto failure = rounds.run(led);
-  if (!failure) return {};
-  if (failure->code != Code::kUnsupported) return *failure;
-  const auto ends = look_up_ends(port_, {led.begin(), led.end()}, timeouts_.request_ms);
-  if (!ends.ok()) return ends.error();
-  for (const auto& [where, log] : *ends)
-    set(where, offset(log.end),
-        wire::offsets_between(from(where), offset(log.start), offset(log.end)));
-  return {};
+  RecordCounts counts;
+  for (const wire::GroupState& group : groups) {
+    lags.push_back({described(group, topics), {}});
+    for (const auto& [where, position] : wire::positions_of(group, partitions_of)) {
+      const TopicPartition named{topics.names.at(where.topic),
+                                 static_cast<int32_t>(where.partition)};
+      PartitionLag& lag = lags.back().partitions[named];
+      lag.member = position.member;
+      if (position.committed) lag.committed = static_cast<int64_t>(position.committed->value);
+      if (topics.leaders.at(where.topic)[where.partition] != BrokerId{})
+        counts[{named, lag.committed.value_or(0)}];
+    }
+  }
+  auto counted = count_records(port_, counts, true, timeouts_.request_ms);
+  for (GroupLag& group : lags) {
+    for (auto& [where, lag] : group.partitions) {
+      const auto& count = counts[{where, lag.committed.value_or(0)}];
+      if (!count) continue;
+      lag.end = static_cast<int64_t>(count->end.value);
+      lag.lag = static_cast<int64_t>(count->records);
+      if (count->age_ms > 0) lag.oldest_unread = milliseconds(count->age_ms);
+      if (lag.committed) lag.expired = static_cast<int64_t>(count->deleted);
+    }
+  }
+  return counted;
 }
 
 Result<void> AdminCore::delete_group(const std::string& name) {

@@ -153,6 +153,33 @@ Result<std::vector<wire::DescribeGroupsAnswer>> ask_all_coordinators(Port& port,
   return all;
 }
 
+Result<std::vector<wire::GroupState>> describe_all_groups(Port& port, int64_t timeout_ms) {
+  size_t page_size = 16;  // a group can have offsets in thousands of partitions
+  const auto listed = ask_all_coordinators(port, timeout_ms);
+  if (!listed.ok()) return listed.error();
+  std::vector<wire::GroupState> all;
+  for (uint32_t number = 0; number < listed->size(); ++number) {
+    const auto& groups = (*listed)[number].groups;
+    std::string address;
+    for (auto next = groups.begin(); next != groups.end();) {
+      wire::DescribeGroupsRequest request{number, {}};
+      while (next != groups.end() && request.names.size() < page_size)
+        request.names.push_back((next++)->name);
+      auto answer =
+          ask_coordinator(port, request.names.front(), request, timeout_ms, false, &address);
+      // A user may be allowed to list a group, but not to describe it.
+      if (!answer.ok() && answer.error().code == Code::kDenied) {
+        if (std::exchange(page_size, 1) > 1) next -= std::ssize(request.names);
+        continue;
+      }
+      if (!answer.ok()) return answer.error();
+      if (auto* page = std::get_if<wire::DescribeGroupsAnswer>(&*answer))
+        std::ranges::move(page->groups, std::back_inserter(all));
+    }
+  }
+  return all;
+}
+
 Result<std::vector<wire::DescribeQueuesAnswer::Queue>> list_all_queues(Port& port,
                                                                        int64_t timeout_ms) {
   Coordinators coordinators(port, timeout_ms, false);

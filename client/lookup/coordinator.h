@@ -28,4 +28,7 @@ Result<wire::AnswerBody> ask_about_queue(Port& port, const std::string& queue,
 Result<std::vector<wire::DescribeGroupsAnswer>> ask_all_coordinators(Port& port,
                                                                      int64_t timeout_ms);
 
+/// The groups that the user may describe, with their offsets, in pages that each have `timeout_ms`.
+Result<std::vector<wire::GroupState>> describe_all_groups(Port& port, int64_t timeout_ms);
+
 }  // namespace strandlog::client

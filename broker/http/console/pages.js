@@ -3,7 +3,7 @@ import {changeSetting, createTopic, produceRecord, resetOffsets} from "./actions
 import {HISTORY_MS, get, rates, sampleBrokers} from "./api.js";
 import {conditionTable} from "./health.js";
 import {table} from "./table.js";
-import {badge, bytes, card, chart, count, el, heading, link, muted, pathOf, tiles, time} from "./ui.js";
+import {badge, bytes, card, chart, count, duration, el, heading, link, muted, pathOf, tiles, time} from "./ui.js";
 
 const perSecond = value => `${bytes(value)}/s`;
 const partitionLink = row => link(`${row.topic}/${row.partition}`, "topics", row.topic);
@@ -152,6 +152,11 @@ export async function topic(query, name) {
   ];
 }
 
+const UNREAD_COLUMNS = [
+  ["Oldest unread", row => duration(row.oldest_unread_ms), "number"],
+  ["Expired unread", row => row.expired ? badge("warn", count(row.expired)) : "0", "number"],
+];
+
 function groupTable(found, options) {
   return [
     found.complete ? null : el("p", {}, badge("warn", "Some groups are missing from this list.")),
@@ -162,6 +167,7 @@ function groupTable(found, options) {
       ["Coordinator", group => group.coordinator, "number"],
       ["Members", group => count(group.member_count), "number"],
       ["Lag", group => count(group.lag), "number"],
+      ...UNREAD_COLUMNS,
     ], found.groups, "There are no consumer groups.", options)];
 }
 
@@ -174,7 +180,7 @@ export async function group(query, name) {
   return [
     heading([found.group, " ", badge(found.state)],
             resetOffsets(name, [...new Set(found.offsets.map(row => row.topic))])),
-    tiles([["Lag", count(found.lag)], ["Members", count(found.member_count)],
+    tiles([["Lag", count(found.lag)], ["Oldest unread", duration(found.oldest_unread_ms)], ["Members", count(found.member_count)],
            ["Coordinator", `broker ${found.coordinator}`]]),
     card("Offsets", table([
       ["Partition", partitionLink],
@@ -182,6 +188,7 @@ export async function group(query, name) {
       ["Committed", row => count(row.committed), "number"],
       ["End", row => count(row.end), "number"],
       ["Lag", row => count(row.lag), "number"],
+      ...UNREAD_COLUMNS,
     ], found.offsets, "The group has not committed any offsets.", {part: "offsets"})),
     card("Members", table([
       ["Member", member => member.id],

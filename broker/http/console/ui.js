@@ -88,6 +88,12 @@ export function bytes(value) {
   return `${(value / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
 }
 
+export function duration(milliseconds) {
+  if (milliseconds === null || milliseconds === undefined) return "-";
+  const [size, unit] = [[86400e3, "d"], [3600e3, "h"], [60e3, "min"]].find(([size]) => milliseconds >= 2 * size) ?? [1e3, "s"];
+  return `${Math.floor(milliseconds / size)} ${unit}`;
+}
+
 export function time(milliseconds) {
   const date = new Date(milliseconds);
   const text = isNaN(date) ? String(milliseconds) : date.toISOString().replace("T", " ");

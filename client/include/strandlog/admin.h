@@ -279,6 +279,8 @@ struct GroupDescription {
     std::string instance;  ///< group.instance.id
     std::vector<std::string> topics;
     std::vector<TopicPartition> partitions;  ///< its own now
+    std::string client_id = {};
+    std::string host = {};  ///< empty if the coordinator does not know it
   };
   std::string name;
   uint64_t generation = 0;             ///< rises with every change of members or owners
@@ -293,6 +295,15 @@ struct PartitionLag {
   std::string member;
   std::optional<int64_t> end = {};  ///< nothing, like `lag`, while the partition has no leader
   std::optional<int64_t> lag = {};  ///< in records; offsets that never held one do not count
+  /// The time since the oldest unread record was appended. Nothing without lag, and if not known.
+  std::optional<milliseconds> oldest_unread = {};
+  /// The offsets between `committed` and the log start: their records were deleted unread.
+  int64_t expired = 0;
+};
+
+struct GroupLag {
+  GroupDescription group;
+  std::map<TopicPartition, PartitionLag> partitions;
 };
 
 /// A transactional ID and its last transaction.
@@ -432,6 +443,9 @@ class STRANDLOG_API Admin {
   Result<GroupDescription> describe_group(const std::string& name);
   /// For every partition of the topics in which the group has an offset or an assignment.
   Result<std::map<TopicPartition, PartitionLag>> group_lag(const std::string& name);
+  /// The same for all groups that the user may describe, by name. A partition whose leader does not
+  /// respond has no `lag`.
+  Result<std::vector<GroupLag>> list_group_lags();
   /// With its offsets. kConflict while it has members.
   Result<void> delete_group(const std::string& name);
   /// Where its consumers begin next time. kConflict while it has members.

@@ -42,9 +42,11 @@ class RecordCountsTest : public BrokerOne {
     }
     EXPECT_EQ(count(kept, {}), records_.size());
   }
-  uint64_t count(TimeIndex& index, Offset from) {
+  uint64_t count(TimeIndex& index, Offset from) { return ask(index, {partition(0), from}).records; }
+  wire::CountRecordsAnswer::Item ask(TimeIndex& index,
+                                     const wire::CountRecordsRequest::Item& item) {
     RecordCounts counts(turn_, replicas_, locator_, partition_log_, index);
-    counts.handle(client(1), {{{partition(0), from}}}, 1000);
+    counts.handle(client(1), {{item}}, 1000);
     for (int i = 0; i < 1000 && responder_.answers.empty(); ++i) {
       counts.run();
       poll();
@@ -53,7 +55,7 @@ class RecordCountsTest : public BrokerOne {
         counts.on_read(done);
       }
     }
-    return std::get<wire::CountRecordsAnswer>(answers().at(0).body).items.at(0).records;
+    return std::get<wire::CountRecordsAnswer>(answers().at(0).body).items.at(0);
   }
 
   std::vector<Offset> records_;
