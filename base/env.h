@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -194,6 +195,8 @@ class Transport {
   virtual LinkId connect_bulk(const std::string& address) { return connect(address); }
   /// False if the connection of an incoming link has ended.
   virtual bool is_connected(LinkId) { return true; }
+  /// The IP address behind an incoming link, or an empty text. Nothing if its connection has ended.
+  virtual std::optional<std::string> peer_host(LinkId) { return ""; }
   virtual void close(LinkId link) = 0;
   /// False when the link is unknown or its queue is full: the message is dropped.
   virtual bool send(LinkId link, Message message) = 0;

@@ -25,6 +25,8 @@ Listeners::Listeners(const ShardContext& context, const Ports& ports, Security& 
                     context.catalog, context.metrics, dispatcher, context.client, context.router,
                     security, context.health, context.reporter.conditions()),
       kafka(kafka_backend, ports.kafka, context.reporter.conditions()) {
+  dispatcher.set_connection_source(
+      [this](const auto& request) { return list_connections(request); });
   context.client.connect(
       [this, &self = context.self](InternalClient::Call call, const ReplyTo& to) {
         wire::Request request;
@@ -36,6 +38,21 @@ Listeners::Listeners(const ShardContext& context, const Ports& ports, Security& 
           forwarder.forward(call.broker, to, std::move(request), call.frames);
         }
       });
+}
+
+// The native connections come first. The highest bit of the cursor says that they are done.
+wire::ListConnectionsAnswer Listeners::list_connections(
+    const wire::ListConnectionsRequest& request) {
+  constexpr uint64_t kInKafka = uint64_t{1} << 63;
+  wire::ListConnectionsAnswer answer;
+  const bool is_in_kafka = (request.after & kInKafka) != 0;
+  if (!is_in_kafka)
+    answer.continue_after = native.list_connections(request.after, answer.connections);
+  if (answer.continue_after != 0) return answer;
+  const uint64_t last =
+      kafka.list_connections(is_in_kafka ? request.after - kInKafka : 0, answer.connections);
+  if (last != 0) answer.continue_after = last + kInKafka;
+  return answer;
 }
 
 void Listeners::tick() {

@@ -28,6 +28,7 @@ struct Listeners : Service {
   void on_event(const ReplicaEvent& event, const Replica* replica) override;
   void resume() override { kafka.respond(); }
   Time next_deadline() const override { return kafka.next_deadline(); }
+  wire::ListConnectionsAnswer list_connections(const wire::ListConnectionsRequest& request);
 
   Admin admin;
   Dispatcher dispatcher;

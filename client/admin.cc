@@ -188,6 +188,9 @@ Result<BrokerEvents> Admin::broker_events(const std::string& address, EventCurso
                                           std::optional<milliseconds> patience) {
   return AdminCore(impl_->runtime, timeouts(impl_->config, patience)).broker_events(address, after);
 }
+Result<std::vector<BrokerConnection>> Admin::broker_connections(const std::string& address) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).broker_connections(address);
+}
 Result<ClusterDescription> Admin::found(const std::vector<std::string>& addresses) {
   return found_cluster(impl_->runtime, timeouts(impl_->config), addresses);
 }

@@ -235,6 +235,12 @@ struct EventsRequest {
   bool operator==(const EventsRequest&) const = default;
 };
 
+/// The clients of the asked broker, in pages.
+struct ListConnectionsRequest {
+  uint64_t after = 0;  ///< `continue_after` of the last page
+  bool operator==(const ListConnectionsRequest&) const = default;
+};
+
 struct FoundRequest {
   enum class Step : uint8_t { kInspect = 0, kPrepare = 1, kCommit = 2 };
   Step step = Step::kInspect;
@@ -333,7 +339,7 @@ using RequestVariant = std::variant<
     DescribeTransactionsRequest, ChangeConfigs, UndeleteTopicRequest, CountRecordsRequest,
     QueueFetchRequest, QueueOffsetsRequest, QueueHeartbeatRequest, AlterQueueRequest,
     DescribeQueuesRequest, BackupRequest, BackupStepRequest, LinkRequest, LinkStepRequest,
-    RestoreState, RepairRequest, DescribeSettingsRequest>;
+    RestoreState, RepairRequest, DescribeSettingsRequest, ListConnectionsRequest>;
 using RequestBody = LargeVariant<RequestVariant>;
 
 struct Request {
@@ -626,6 +632,24 @@ struct EventsAnswer {
   bool operator==(const EventsAnswer&) const = default;
 };
 
+struct Connection {
+  std::string protocol;  ///< native or kafka
+  std::string user;      ///< empty before the login
+  std::string client_id;
+  std::string host;
+  uint64_t age_ms = 0;
+  uint64_t idle_ms = 0;  ///< since its last request arrived
+  uint64_t requests = 0;
+  bool operator==(const Connection&) const = default;
+};
+
+struct ListConnectionsAnswer {
+  static constexpr size_t kPage = 1000;
+  std::vector<Connection> connections;
+  uint64_t continue_after = 0;  ///< 0: this is the last page
+  bool operator==(const ListConnectionsAnswer&) const = default;
+};
+
 struct FoundAnswer {
   FoundingState state = FoundingState::kBlank;
   BrokerAddress address;                     ///< of the asked broker
@@ -685,7 +709,7 @@ using AnswerVariant =
                  BalanceAnswer, DescribeAccessAnswer, TransactionAnswer, DescribeTransactionsAnswer,
                  CountRecordsAnswer, QueueFetchAnswer, QueueOffsetsAnswer, QueueHeartbeatAnswer,
                  DescribeQueuesAnswer, BackupAnswer, BackupStepAnswer, LinkAnswer, LinkStepAnswer,
-                 DescribeSettingsAnswer>;
+                 DescribeSettingsAnswer, ListConnectionsAnswer>;
 using AnswerBody = LargeVariant<AnswerVariant>;
 
 struct Answer {

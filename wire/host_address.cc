@@ -14,6 +14,7 @@
 #include <memory>
 
 #include "base/printable.h"
+#include "base/security/acl.h"
 
 namespace strandlog::wire {
 namespace {
@@ -121,6 +122,17 @@ Result<std::vector<std::string>> local_addresses_of(const std::string& host) {
   return Error{Code::kInvalidArgument,
                "no such address or interface on this machine" +
                    (first == host ? "" : " (" + host + " is " + first + ")")};
+}
+
+std::string peer_host_of(int socket) {
+  sockaddr_storage address{};
+  socklen_t size = sizeof address;
+  auto* peer = static_cast<sockaddr*>(static_cast<void*>(&address));
+  std::array<char, NI_MAXHOST> host{};
+  if (getpeername(socket, peer, &size) != 0 ||
+      getnameinfo(peer, size, host.data(), host.size(), nullptr, 0, NI_NUMERICHOST) != 0)
+    return "";
+  return security::canonical_host(host.data());
 }
 
 }  // namespace strandlog::wire

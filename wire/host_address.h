@@ -31,4 +31,7 @@ Result<std::vector<std::string>> resolve_host(const std::string& host);
 /// nothing is left.
 Result<std::vector<std::string>> local_addresses_of(const std::string& host);
 
+/// The IP address at the other end of a socket. Empty if it is not connected.
+std::string peer_host_of(int socket);
+
 }  // namespace strandlog::wire

@@ -126,6 +126,11 @@ class ZmqTransport::Impl {
 
   Result<void> listen(ListenerKind kind, const std::string& address);
   LinkId connect(const std::string& address, uint64_t threads);
+  std::optional<std::string> peer_host(LinkId link) {
+    const IncomingLinks::Entry* entry = incoming_.find(link);
+    if (entry == nullptr || has_lost_socket(*entry)) return std::nullopt;
+    return peer_host_of(entry->fd);
+  }
   bool is_connected(LinkId link) {
     const IncomingLinks::Entry* entry = incoming_.find(link);
     return entry && (entry->key.empty() || entry->fd < 0 ||
@@ -578,6 +583,7 @@ LinkId ZmqTransport::connect_bulk(const std::string& address) {
   return impl_->connect(address, kBulkLinkThreads);
 }
 bool ZmqTransport::is_connected(LinkId link) { return impl_->is_connected(link); }
+std::optional<std::string> ZmqTransport::peer_host(LinkId link) { return impl_->peer_host(link); }
 void ZmqTransport::reconnect() { impl_->reconnect(); }
 Result<void> ZmqTransport::change_listener_key(const security::SecretKey& key) {
   return impl_->change_listener_key(key);

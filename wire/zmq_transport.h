@@ -69,6 +69,7 @@ class ZmqTransport : public Transport {
   LinkId connect_bulk(const std::string& address) override;
   /// Knows only of encrypted listeners.
   bool is_connected(LinkId link) override;
+  std::optional<std::string> peer_host(LinkId link) override;
   /// Lets what was sent leave for at most 100 ms, without waiting for it.
   void close(LinkId link) override;
   bool send(LinkId link, Message message) override;

@@ -167,6 +167,9 @@ class AccessRules {
   // ---- the cluster
   Result<void> check(const wire::StatusRequest&) { return on_cluster(Operation::kDescribe); }
   Result<void> check(const wire::EventsRequest&) { return on_cluster(Operation::kDescribe); }
+  Result<void> check(const wire::ListConnectionsRequest&) {
+    return on_cluster(Operation::kDescribe);
+  }
   Result<void> check(const wire::FoundRequest&) { return on_cluster(Operation::kAlter); }
   Result<void> check(const wire::RepairRequest&) { return on_cluster(Operation::kAlter); }
   Result<void> check(const wire::WantBrokerRequest&) { return on_cluster(Operation::kAlter); }

@@ -370,6 +370,10 @@ void Dispatcher::route(const Call& call, const wire::EventsRequest& request) {
   admin_.handle(call.to, request);
 }
 
+void Dispatcher::route(const Call& call, const wire::ListConnectionsRequest& request) {
+  call.to.answer(connections_(request));
+}
+
 void Dispatcher::route(const Call& call, const wire::FoundRequest& request) {
   cluster_.founding.handle(call.to, request);
   cluster_.control.join_if_founded(cluster_.founding);

@@ -1,6 +1,7 @@
 // Dispatcher: the one way from a listener to the request handlers.
 #pragma once
 
+#include <functional>
 #include <vector>
 
 #include "broker/api/access_rules.h"
@@ -25,6 +26,11 @@ class Dispatcher {
 
   Dispatcher(const ShardContext& context, Security& security, Admin& admin,
              ClusterServices& cluster, PartitionServices& partitions, Coordinators& coordinators);
+
+  using ConnectionSource =
+      std::function<wire::ListConnectionsAnswer(const wire::ListConnectionsRequest&)>;
+  /// The listeners are built after the dispatcher.
+  void set_connection_source(ConnectionSource source) { connections_ = std::move(source); }
 
   /// `frames` are the record batches of a produce. The response may reach `to` during the call.
   void dispatch(const ReplyTo& to, wire::Request request, const std::vector<Bytes>& frames);
@@ -95,6 +101,7 @@ class Dispatcher {
   void route(const Call& call, const wire::DescribePartitionsRequest& request);
   void route(const Call& call, const wire::StatusRequest& request);
   void route(const Call& call, const wire::EventsRequest& request);
+  void route(const Call& call, const wire::ListConnectionsRequest& request);
   void route(const Call& call, const wire::FoundRequest& request);
   void route(const Call& call, const wire::AlterAccessRequest& request);
   void route(const Call& call, const wire::ChangeConfigs& request);
@@ -127,6 +134,7 @@ class Dispatcher {
   ClusterServices& cluster_;
   PartitionServices& partitions_;
   Coordinators& coordinators_;
+  ConnectionSource connections_;
 };
 
 }  // namespace strandlog::broker

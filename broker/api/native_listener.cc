@@ -29,7 +29,40 @@ void NativeListener::on_message(const NetEvent& event) {
   to.principal = std::move(*principal);
   if (const auto counted = security_.quotas.use_link(to.principal, event.link); !counted.ok())
     return to.fail(counted.error().code, counted.error().text);
+  note_request(to, request->client_id);
   dispatcher_.dispatch(to, std::move(*request), event.message.blobs);
+}
+
+// ZeroMQ does not report a closed connection, so each new one checks a few of the others.
+void NativeListener::note_request(const ReplyTo& to, const std::string& client_id) {
+  constexpr int kChecksPerConnection = 3;
+  const auto [client, is_new] = clients_.try_emplace(to.link, Client{ClientActivity(turn_.now)});
+  client->second.activity.on_request(turn_.now, client_id);
+  client->second.user = to.principal.name;
+  for (int i = 0; is_new && i < kChecksPerConnection && !clients_.empty(); ++i) {
+    const auto next = clients_.upper_bound(checked_);
+    checked_ = (next == clients_.end() ? clients_.begin() : next)->first;
+    if (!transport_.peer_host(checked_)) clients_.erase(checked_);
+  }
+}
+
+uint64_t NativeListener::list_connections(uint64_t after, std::vector<wire::Connection>& page) {
+  for (auto next = clients_.upper_bound({after}); next != clients_.end();) {
+    const auto host = transport_.peer_host(next->first);
+    if (!host) {
+      next = clients_.erase(next);
+      continue;
+    }
+    page.push_back(next->second.activity.describe(turn_.now, "native", next->second.user, *host));
+    if (page.size() == wire::ListConnectionsAnswer::kPage) return next->first.value;
+    ++next;
+  }
+  return 0;
+}
+
+// A client that has left, such as a consumer with a waiting fetch, misses nothing.
+void NativeResponder::count_dropped(LinkId link) {
+  if (transport_.peer_host(link)) ++metrics_.counters[counter_name("answers_dropped_total")];
 }
 
 void NativeResponder::respond(const ReplyTo& to, wire::AnswerBody body,
@@ -42,7 +75,7 @@ void NativeResponder::respond(const ReplyTo& to, wire::AnswerBody body,
   if (has_records) {  // a short error may still fit
     return to.fail(Code::kBusy, "too much response data is waiting for clients to read it: retry");
   }
-  ++metrics_.counters[counter_name("answers_dropped_total")];
+  count_dropped(to.link);
 }
 
 void NativeResponder::fail(const ReplyTo& to, wire::WireError error) {
@@ -51,9 +84,7 @@ void NativeResponder::fail(const ReplyTo& to, wire::WireError error) {
   ++metrics_.counters[counter_name("requests_failed_total")];
   count_response(to, turn_.now);
   if (to.metrics) ++to.metrics->failures;
-  if (!transport_.send(to.link, Message{wire::encode(answer), {}})) {
-    ++metrics_.counters[counter_name("answers_dropped_total")];
-  }
+  if (!transport_.send(to.link, Message{wire::encode(answer), {}})) count_dropped(to.link);
 }
 
 }  // namespace strandlog::broker

@@ -96,6 +96,9 @@ constexpr RequestTraits traits_of(const wire::DeleteGroupRequest*) {
 constexpr RequestTraits traits_of(const wire::EventsRequest*) {
   return {"Events", Needs::kNothing, Audit::kNone, kAnyClient};
 }
+constexpr RequestTraits traits_of(const wire::ListConnectionsRequest*) {
+  return {"ListConnections", Needs::kCluster, Audit::kNone, kAnyClient};
+}
 constexpr RequestTraits traits_of(const wire::CountRecordsRequest*) {
   return {"CountRecords", Needs::kCluster, Audit::kNone, kAnyClient};
 }

@@ -13,6 +13,7 @@ namespace strandlog::http {
 Result<Json> get_health(ClusterReader& cluster);
 Result<Json> get_brokers(ClusterReader& cluster);
 Result<Json> get_events(ClusterReader& cluster);
+Result<Json> get_connections(ClusterReader& cluster);
 Result<Json> get_rebuilds(ClusterReader& cluster);
 Result<Json> get_balance(ClusterReader& cluster);
 

@@ -169,6 +169,30 @@ Result<Json> get_brokers(ClusterReader& cluster) {
               {"brokers", std::move(list)}};
 }
 
+// It has the first page of each broker.
+Result<Json> get_connections(ClusterReader& cluster) {
+  ASSIGN(const Metadata metadata, cluster.brokers());
+  const auto replies = cluster.call_brokers(metadata, wire::ListConnectionsRequest{});
+  bool is_complete = replies.size() == metadata.brokers.size();
+  Json list = Json::array();
+  for (const auto& [broker, reply] : replies) {
+    const auto* page = std::get_if<wire::ListConnectionsAnswer>(&reply.answer);
+    is_complete = is_complete && page != nullptr && page->continue_after == 0;
+    if (page == nullptr) continue;
+    for (const wire::Connection& one : page->connections) {
+      list.push_back({{"broker", broker.value},
+                      {"protocol", one.protocol},
+                      {"user", one.user},
+                      {"client", one.client_id},
+                      {"host", one.host},
+                      {"age_ms", one.age_ms},
+                      {"idle_ms", one.idle_ms},
+                      {"requests", one.requests}});
+    }
+  }
+  return Json{{"complete", is_complete}, {"connections", std::move(list)}};
+}
+
 Result<Json> get_events(ClusterReader& cluster) {
   // A broker that is not in a cluster yet has events too.
   const auto metadata = cluster.brokers();

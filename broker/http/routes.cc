@@ -77,11 +77,13 @@ Response console_file(const Path& path) {
 Result<Json> call_endpoint(ClusterReader& cluster, decoding::RecordDecoder* decoder,
                            const Target& target) {
   static const std::map<std::string, Result<Json> (*)(ClusterReader&)> kCollections = {
-      {"health", get_health},     {"brokers", get_brokers}, {"topics", get_topics},
-      {"groups", get_groups},     {"queues", get_queues},   {"transactions", get_transactions},
-      {"rebuilds", get_rebuilds}, {"balance", get_balance}, {"users", get_users},
-      {"acls", get_acls},         {"events", get_events},   {"backups", get_backups},
-      {"links", get_links}};
+      {"health", get_health},     {"brokers", get_brokers},
+      {"topics", get_topics},     {"groups", get_groups},
+      {"queues", get_queues},     {"transactions", get_transactions},
+      {"rebuilds", get_rebuilds}, {"balance", get_balance},
+      {"users", get_users},       {"acls", get_acls},
+      {"events", get_events},     {"backups", get_backups},
+      {"links", get_links},       {"connections", get_connections}};
   const Path path(target.path.begin() + 2, target.path.end());
   const auto collection = kCollections.find(path[0]);
   if (path.size() == 1 && collection != kCollections.end()) return collection->second(cluster);

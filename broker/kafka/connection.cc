@@ -236,6 +236,7 @@ Result<std::optional<size_t>> KafkaConnection::start_next(Allowance allowance) {
     if (!frame) return {std::nullopt};
     if (login_.expects_bare_token()) return start_bare_token(*frame);
     ASSIGN(next_, kafka::decode_header(*frame));
+    activity_.on_request(backend_.now(), next_->header.client_id);
   }
   const bool is_produce = next_->header.key == kafka::ProduceRequest::kApi.key;
   if (!backend_.is_ready() || (!is_produce && !in_flight_.empty())) return {std::nullopt};

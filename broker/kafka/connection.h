@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/common/client_activity.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/framed_stream.h"
 #include "broker/kafka/port.h"
@@ -73,6 +74,10 @@ class KafkaConnection {
   /// The last start_next() has left a large request for later.
   bool waits_for_memory() const { return waits_for_memory_; }
   const std::string& host() const { return host_; }
+  wire::Connection describe() const {
+    return activity_.describe(backend_.now(), "kafka",
+                              login_.is_stranger() ? "" : backend_.principal().name, host_);
+  }
   /// When the request that has not started began to arrive.
   Time receiving_since() const { return stream_.reading_since(); }
   Time written_at() const { return stream_.written_at(); }
@@ -111,6 +116,7 @@ class KafkaConnection {
   std::string host_;
   uint64_t number_;
   std::function<void()> wake_;
+  ClientActivity activity_{backend_.now()};
   RefusedBatches refused_;
   KafkaFetchSession session_{
       backend_.fetch_sessions(),

@@ -165,6 +165,15 @@ Time KafkaListener::next_deadline() const {
   return queue_.empty() && responding_.empty() ? backend_.scheduler().next_deadline() : Time{};
 }
 
+uint64_t KafkaListener::list_connections(uint64_t after,
+                                         std::vector<wire::Connection>& page) const {
+  for (auto next = connections_.upper_bound({after}); next != connections_.end(); ++next) {
+    page.push_back(next->second.connection->describe());
+    if (page.size() == wire::ListConnectionsAnswer::kPage) return next->first.value;
+  }
+  return 0;
+}
+
 void KafkaListener::recount(Entry& entry, KafkaConnection::Usage usage) {
   total_.receiving += usage.receiving - entry.counted.receiving;
   total_.waiting += usage.waiting - entry.counted.waiting;

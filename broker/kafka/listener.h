@@ -29,6 +29,8 @@ class KafkaListener {
   /// Continues the requests whose handlers have responded, and writes responses.
   void respond();
   Time next_deadline() const;
+  /// As NativeListener::list_connections().
+  uint64_t list_connections(uint64_t after, std::vector<wire::Connection>& page) const;
 
  private:
   struct Entry {

@@ -80,6 +80,7 @@ class AdminCore {
   Result<uint64_t> purge_queue(const std::string& name, bool purges_dead);
   Result<BrokerStatus> broker_status(const std::string& address);
   Result<BrokerEvents> broker_events(const std::string& address, EventCursor after);
+  Result<std::vector<BrokerConnection>> broker_connections(const std::string& address);
 
  private:
   Result<wire::MetadataAnswer> metadata(wire::MetadataRequest request);

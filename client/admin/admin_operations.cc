@@ -63,6 +63,21 @@ Result<BrokerDetails> AdminCore::describe_broker(int32_t broker) {
   return out;
 }
 
+Result<std::vector<BrokerConnection>> AdminCore::broker_connections(const std::string& address) {
+  if (auto checked = check_address(address); !checked.ok()) return checked.error();
+  std::vector<BrokerConnection> all;
+  for (uint64_t after = 0;;) {
+    const auto page = body_of<wire::ListConnectionsAnswer>(
+        port_.call(address, wire::ListConnectionsRequest{after}, timeouts_.request_ms), address);
+    if (!page.ok()) return page.error();
+    for (const wire::Connection& one : page->connections)
+      all.push_back({one.protocol, one.user, one.client_id, one.host, milliseconds(one.age_ms),
+                     milliseconds(one.idle_ms), one.requests});
+    if (page->continue_after <= after) return all;
+    after = page->continue_after;
+  }
+}
+
 Result<void> AdminCore::operate(wire::RequestBody request) {
   const auto* want = std::get_if<wire::WantBrokerRequest>(&request);
   const bool ends_something = std::holds_alternative<wire::CancelMoveRequest>(request) ||

@@ -28,6 +28,7 @@ template Result<wire::LinkAnswer> body_of(AnyReply);
 template Result<wire::DescribeAccessAnswer> body_of(AnyReply);
 template Result<wire::BackupAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::EventsAnswer> body_of(const Reply&, const std::string&);
+template Result<wire::ListConnectionsAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::StatusAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::FoundAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::MetadataAnswer> body_of(const Reply&, const std::string&);

@@ -36,10 +36,14 @@ class SentTransport : public Transport {
     return true;
   }
   void poll(std::vector<NetEvent>&) override {}
+  std::optional<std::string> peer_host(LinkId) override {
+    return has_clients ? std::optional<std::string>("") : std::nullopt;
+  }
 
   std::map<uint64_t, std::string> addresses;
   std::vector<uint64_t> closed;
   bool full = false;
+  bool has_clients = true;
   size_t most_bytes = SIZE_MAX;  ///< of one message
   std::vector<std::pair<uint64_t, wire::PeerMessage>> sent;
   std::vector<wire::Answer> answers;

@@ -150,6 +150,9 @@ class Cases {
   List<wire::EventsRequest> of(Type<wire::EventsRequest>) const {
     return {{{}, {cluster(kDescribe)}}};
   }
+  List<wire::ListConnectionsRequest> of(Type<wire::ListConnectionsRequest>) const {
+    return {{{}, {cluster(kDescribe)}}};
+  }
   List<wire::FoundRequest> of(Type<wire::FoundRequest>) const { return {{{}, {cluster(kAlter)}}}; }
   List<wire::WantBrokerRequest> of(Type<wire::WantBrokerRequest>) const {
     return {{{leader, wire::Wanted::kDraining}, {cluster(kAlter)}}};

@@ -228,6 +228,22 @@ export async function rebuilds() {
   ];
 }
 
+export async function connections() {
+  const found = await get("connections");
+  return [el("h1", {}, "Connections"), card(null,
+    found.complete ? null : el("p", {}, badge("warn", "Some connections are missing from this list.")),
+    table([
+      ["Client", row => row.client || "-"],
+      ["User", row => row.user || "-"],
+      ["Host", row => row.host || "-"],
+      ["Protocol", row => row.protocol],
+      ["Broker", row => row.broker, "number"],
+      ["Age", row => duration(row.age_ms), "number"],
+      ["Idle", row => duration(row.idle_ms), "number"],
+      ["Requests", row => count(row.requests), "number"],
+    ], found.connections, "No client is connected."))];
+}
+
 export async function events() {
   const fields = event => Object.entries(event.fields).map(([key, value]) => `${key}=${value}`).join(" ");
   return [el("h1", {}, "Events"), card(null, table([

@@ -361,6 +361,17 @@ struct BrokerEvents {
   EventCursor next;
 };
 
+/// A client of one broker.
+struct BrokerConnection {
+  std::string protocol;  ///< native or kafka
+  std::string user;      ///< "anonymous" without security; empty before the login
+  std::string client_id;
+  std::string host;
+  milliseconds age{0};
+  milliseconds idle{0};  ///< since its last request arrived
+  uint64_t requests = 0;
+};
+
 /// Any thread; each call blocks until its outcome or the client's timeouts.
 class STRANDLOG_API Admin {
  public:
@@ -496,6 +507,8 @@ class STRANDLOG_API Admin {
   /// Needs no leader, nor a cluster. Waits as broker_status() does, not for events.
   Result<BrokerEvents> broker_events(const std::string& address, EventCursor after = {},
                                      std::optional<milliseconds> patience = {});
+  /// The native and Kafka clients of that broker. kUnsupported from a broker before version 0.5.
+  Result<std::vector<BrokerConnection>> broker_connections(const std::string& address);
   /// Founds a cluster of exactly these brokers; two phases, resumes after an interruption.
   /// kConflict when one is not blank or holds another document, kUnreachable when one is absent.
   Result<ClusterDescription> found(const std::vector<std::string>& addresses);

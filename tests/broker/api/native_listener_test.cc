@@ -36,5 +36,15 @@ TEST_F(NativeResponderTest, CountsADroppedResponse) {
   EXPECT_EQ(metrics_.counters["answers_dropped_total"], 1u);
 }
 
+TEST_F(NativeResponderTest, DoesNotCountAResponseToAClientThatHasLeft) {
+  transport_.full = true;
+  transport_.has_clients = false;
+
+  to_.answer(wire::DoneAnswer{});
+  to_.fail(Code::kTimeout, "late");
+
+  EXPECT_EQ(metrics_.counters["answers_dropped_total"], 0u);
+}
+
 }  // namespace
 }  // namespace strandlog::broker
