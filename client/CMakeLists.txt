@@ -10,6 +10,7 @@ strandlog_library(client_core
     admin/admin_losses.cc
     admin/admin_operations.cc
     admin/admin_queues.cc
+    admin/admin_settings.cc
     admin/admin_transactions.cc
     admin/founding.cc
     admin/log_trim.cc

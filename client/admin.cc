@@ -120,6 +120,36 @@ Result<TopicDescription> Admin::describe_topic(const std::string& name) {
 Result<std::vector<TopicDescription>> Admin::describe_topics() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_topics();
 }
+Result<std::vector<TopicDefinition>> Admin::list_topic_definitions() {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).list_topic_definitions();
+}
+Result<std::vector<TopicSetting>> Admin::describe_settings(const std::string& topic) {
+  if (topic.empty()) return no_topic(topic);
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_settings(topic);
+}
+Result<std::vector<TopicSetting>> Admin::describe_defaults() {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_settings("");
+}
+Result<std::vector<SettingsPlan>> Admin::plan_topic_changes(
+    const std::vector<TopicChange>& changes) {
+  wire::DescribeSettingsRequest request;
+  for (const TopicChange& change : changes) {
+    if (change.name.empty()) return no_topic(change.name);
+    request.items.push_back({change.name, change.set, change.unset});
+  }
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).plan_settings(request);
+}
+Result<std::vector<SettingsPlan>> Admin::plan_new_topics(const std::vector<TopicSpec>& specs) {
+  wire::DescribeSettingsRequest request;
+  for (const TopicSpec& spec : specs) request.items.push_back({spec.name, spec.settings, {}, true});
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).plan_settings(request);
+}
+Result<std::vector<SettingsPlan>> Admin::plan_defaults(const DefaultsChange& change) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).plan_defaults(change);
+}
+Result<void> Admin::alter_defaults(const DefaultsChange& change) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).alter_defaults(change);
+}
 Result<ClusterDescription> Admin::describe_cluster() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_cluster();
 }

@@ -62,25 +62,25 @@ Result<void> AccessAdmin::alter(wire::ChangeAccess change) {
     return {};
   const auto done = body_of<wire::DoneAnswer>(std::move(reply));
   if (!done.ok()) return done.error();
-  wait_for_brokers(done->catalog_index);
+  wait_for_brokers(port_, done->catalog_index, timeout_ms_);
   return {};
 }
 
 // The change is committed whatever happens here. The caller may even have revoked its own key.
-void AccessAdmin::wait_for_brokers(uint64_t catalog_index) {
+void wait_for_brokers(Port& port, uint64_t catalog_index, int64_t timeout_ms) {
   constexpr int64_t kSpreadMs = 2000;
   constexpr int64_t kAskAgainMs = 10;
-  const Time deadline = port_.now().plus_ms(std::min(kSpreadMs, timeout_ms_));
+  const Time deadline = port.now().plus_ms(std::min(kSpreadMs, timeout_ms));
   const auto cluster =
-      body_of<wire::MetadataAnswer>(port_.ask_any(wire::MetadataRequest{}, kSpreadMs, 0));
+      body_of<wire::MetadataAnswer>(port.ask_any(wire::MetadataRequest{}, kSpreadMs, 0));
   if (!cluster.ok()) return;
   for (const auto& broker : cluster->brokers) {
     const std::string& address = broker.address.client_address;
-    while (broker.alive && port_.now() < deadline) {
+    while (broker.alive && port.now() < deadline) {
       const auto known = body_of<wire::MetadataAnswer>(
-          port_.call(address, wire::MetadataRequest{}, kSpreadMs / 4), address);
+          port.call(address, wire::MetadataRequest{}, kSpreadMs / 4), address);
       if (!known.ok() || known->catalog_index >= catalog_index) break;
-      port_.pause(kAskAgainMs);
+      port.pause(kAskAgainMs);
     }
   }
 }

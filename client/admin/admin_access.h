@@ -23,12 +23,14 @@ class AccessAdmin {
  private:
   Result<void> change_user(wire::UserChange::Action action, const UserChange& change);
   Result<void> alter(wire::ChangeAccess change);
-  void wait_for_brokers(uint64_t catalog_index);
   Result<wire::DescribeAccessAnswer> describe(wire::DescribeAccessRequest::Part part,
                                               const std::string& user);
 
   Port& port_;
   int64_t timeout_ms_;
 };
+
+/// Waits for up to 2 s until the reachable brokers have applied this catalog entry.
+void wait_for_brokers(Port& port, uint64_t catalog_index, int64_t timeout_ms);
 
 }  // namespace strandlog::client

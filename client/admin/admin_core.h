@@ -7,6 +7,7 @@
 
 #include "client/rpc/port.h"
 #include "strandlog/admin.h"
+#include "wire/settings/expected_loss.h"
 
 namespace strandlog::client {
 
@@ -32,6 +33,12 @@ class AdminCore {
   Result<TopicSummary> find_topic(const std::string& name);
   Result<TopicDescription> describe_topic(const std::string& name);
   Result<std::vector<TopicDescription>> describe_topics();
+  Result<std::vector<TopicDefinition>> list_topic_definitions();
+  /// An empty name stands for the defaults.
+  Result<std::vector<TopicSetting>> describe_settings(const std::string& topic);
+  Result<std::vector<SettingsPlan>> plan_settings(const wire::DescribeSettingsRequest& request);
+  Result<std::vector<SettingsPlan>> plan_defaults(const DefaultsChange& change);
+  Result<void> alter_defaults(const DefaultsChange& change);
   Result<ClusterDescription> describe_cluster();
   Result<BrokerDetails> describe_broker(int32_t broker);
   Result<void> want_broker(int32_t broker, wire::Wanted wanted);
@@ -85,6 +92,14 @@ class AdminCore {
  private:
   Result<wire::MetadataAnswer> metadata(wire::MetadataRequest request);
   Result<std::vector<TopicDescription>> describe_topics(const wire::MetadataRequest& request);
+  /// Later requests see every change of the catalog that is committed now.
+  Result<void> catch_up_with_controller();
+  /// In pages.
+  Result<std::vector<wire::DescribeSettingsAnswer::Item>> ask_settings(
+      const wire::DescribeSettingsRequest& request);
+  /// Fills the losses, which are by topic. Returns how many partitions each leaves out.
+  Result<std::map<std::string, uint32_t>> estimate(
+      std::map<std::string, wire::ExpectedLoss>& losses);
   /// What descriptions of groups need beside the groups.
   struct Topics {
     std::map<TopicId, std::string> names;

@@ -2,6 +2,7 @@
 #include "client/lookup/coordinator.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "client/rpc/backoff.h"
 #include "client/rpc/error.h"

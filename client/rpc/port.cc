@@ -26,6 +26,7 @@ template Result<wire::BalanceAnswer> body_of(AnyReply);
 template Result<wire::BackupAnswer> body_of(AnyReply);
 template Result<wire::LinkAnswer> body_of(AnyReply);
 template Result<wire::DescribeAccessAnswer> body_of(AnyReply);
+template Result<wire::DescribeSettingsAnswer> body_of(AnyReply);
 template Result<wire::BackupAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::EventsAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::ListConnectionsAnswer> body_of(const Reply&, const std::string&);

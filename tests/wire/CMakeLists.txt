@@ -5,6 +5,7 @@ target_link_libraries(wire_samples PUBLIC strandlog_wire)
 strandlog_test(wire_test
   SOURCES
     codec_test.cc
+    expected_loss_test.cc
     frame_test.cc
     http_target_test.cc
     incoming_links_test.cc

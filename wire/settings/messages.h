@@ -60,4 +60,17 @@ struct DescribeSettingsAnswer {
   bool operator==(const DescribeSettingsAnswer&) const = default;
 };
 
+/// The request for the controller that gives the defaults the new values of their description.
+inline ChangeConfigs change_of_defaults(const DescribeSettingsAnswer::Item& defaults) {
+  ChangeConfigs change;
+  for (const DescribeSettingsAnswer::Setting& one : defaults.settings) {
+    if (one.new_origin == "cluster") {
+      change.set[one.default_name] = one.new_value;
+    } else {
+      change.unset.push_back(one.default_name);
+    }
+  }
+  return change;
+}
+
 }  // namespace strandlog::wire

@@ -10,6 +10,7 @@
 #include "strandlog/backup.h"
 #include "strandlog/client.h"
 #include "strandlog/link.h"
+#include "strandlog/settings.h"
 
 namespace strandlog::client {
 
@@ -18,6 +19,11 @@ struct TopicSpec {
   uint32_t partitions = 1;
   uint32_t replication = 0;  ///< 0: min(3, brokers), with fewer at first while some are down
   std::map<std::string, std::string> settings;
+};
+
+/// What would create a topic again. It has the number of replicas that the topic should have.
+struct TopicDefinition : TopicSpec {
+  bool hides_settings = false;  ///< the user has no permission to see them
 };
 
 struct QueueSpec {
@@ -411,6 +417,24 @@ class STRANDLOG_API Admin {
   Result<TopicDescription> describe_topic(const std::string& name);
   /// The same for all topics, sorted by name, with one request per few thousand partitions.
   Result<std::vector<TopicDescription>> describe_topics();
+  /// All topics by name, as of every change that has returned. It needs the controller.
+  Result<std::vector<TopicDefinition>> list_topic_definitions();
+
+  // These six calls get kUnsupported from a broker before version 0.5.
+  /// Every setting of the topic with the value that is in effect.
+  Result<std::vector<TopicSetting>> describe_settings(const std::string& topic);
+  /// What a topic gets for the settings that it does not set.
+  Result<std::vector<TopicSetting>> describe_defaults();
+  /// What alter_topic() would do to the settings and the records, for each change in its order.
+  Result<std::vector<SettingsPlan>> plan_topic_changes(const std::vector<TopicChange>& changes);
+  /// Checks the names and settings of topics that are to be created.
+  Result<std::vector<SettingsPlan>> plan_new_topics(const std::vector<TopicSpec>& specs);
+  /// The plan for the defaults, with the sum of all losses, and then one for each topic with a
+  /// loss.
+  Result<std::vector<SettingsPlan>> plan_defaults(const DefaultsChange& change);
+  /// Returns when all reachable brokers use the new defaults.
+  Result<void> alter_defaults(const DefaultsChange& change);
+
   Result<ClusterDescription> describe_cluster();
   /// kNotFound when the cluster has no such broker (any more).
   Result<BrokerDetails> describe_broker(int32_t broker);

@@ -78,5 +78,29 @@ TEST_F(RecordCountsTest, LeavesOutTransactionMarkers) {
   expect_exact_counts();
 }
 
+TEST_F(RecordCountsTest, FindsTheAgeOfTheFirstRecordAndNotThatOfAMarkerBeforeIt) {
+  turn_.wall_ms = 1'000'000;
+  BatchBuilder builder;
+  ASSERT_TRUE(builder.add({.value = view_of("x")}).ok());
+  const auto batch = *builder.build(Codec::kNone);
+  const auto append_at = [&](int64_t ms, EntryKind kind, const std::vector<uint8_t>& body) {
+    ASSERT_TRUE(replicas_.propose(replica(), kind, 1, body, ms).ok());
+    follow();
+  };
+  append_at(100'000, EntryKind::kData, batch);
+  append_at(200'000, EntryKind::kMarker, store::Marker{7, 0, 1, true}.encode(0));
+  append_at(900'000, EntryKind::kData, batch);
+  store::MemoryStateStore state;
+  TimeIndex index(turn_, *store_, state, replicas_);
+  const auto age_from = [&](uint64_t offset) {
+    return ask(index, {partition(0), Offset{offset}, 0, true}).age_ms;
+  };
+
+  EXPECT_EQ(age_from(0), 900'000u);
+  EXPECT_EQ(age_from(1), 100'000u);
+  EXPECT_EQ(age_from(3), 0u);
+  EXPECT_EQ(ask(index, {partition(0), Offset{0}}).age_ms, 0u);
+}
+
 }  // namespace
 }  // namespace strandlog::broker
