@@ -222,6 +222,7 @@ strandlog_library(broker
     operations/catalog_changes.cc
     operations/group_operations.cc
     operations/queue_operations.cc
+    operations/settings_operations.cc
     partition/fence.cc
     partition/fetch.cc
     partition/fetch_response.cc

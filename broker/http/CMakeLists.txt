@@ -32,6 +32,7 @@ strandlog_library(http
     api_records.cc
     api_runbooks.cc
     api_search.cc
+    api_settings.cc
     api_topics.cc
     body.cc
     browser_guard.cc

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "broker/http/body.h"
 #include "broker/http/cluster_reader.h"
 #include "broker/http/json.h"
 #include "wire/decoding/record_decoder.h"
@@ -60,10 +61,16 @@ Result<Json> post_search(ClusterReader& cluster, decoding::RecordDecoder* decode
 Result<Json> get_users(ClusterReader& cluster);
 Result<Json> get_acls(ClusterReader& cluster);
 
-// api_actions.cc. `text` is the body of the request.
-Result<Json> post_topic(ClusterReader& cluster, const std::string& text);
+// api_settings.cc
+Result<Json> get_defaults(ClusterReader& cluster);
+Result<Json> post_defaults(ClusterReader& cluster, const std::string& text);
 Result<Json> post_settings(ClusterReader& cluster, const std::string& topic,
                            const std::string& text);
+/// The member "settings", where null removes one.
+Result<wire::AlterTopicRequest> settings_in(const Body& body, const std::string& topic);
+
+// api_actions.cc. `text` is the body of the request.
+Result<Json> post_topic(ClusterReader& cluster, const std::string& text);
 Result<Json> post_record(ClusterReader& cluster, const std::string& topic, const std::string& text);
 Result<Json> post_offsets(ClusterReader& cluster, const std::string& group,
                           const std::string& text);

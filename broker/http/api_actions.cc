@@ -16,19 +16,6 @@ Result<std::string> topic_in(const Body& body) {
   return *topic;
 }
 
-Result<wire::AlterTopicRequest> settings_in(const Body& body, const std::string& topic) {
-  wire::AlterTopicRequest change{topic, {}, {}};
-  ASSIGN(const Body::Pairs settings, body.pairs("settings"));
-  for (const auto& [name, value] : settings) {
-    if (value) {
-      TRY(broker::add_topic_config(name, *value, change.set));
-    } else {
-      change.unset.push_back(name);
-    }
-  }
-  return change;
-}
-
 std::optional<ByteView> bytes_or_null(const std::optional<std::string>& text) {
   return text ? std::optional(view_of(*text)) : std::nullopt;
 }
@@ -64,14 +51,6 @@ Result<Json> post_topic(ClusterReader& cluster, const std::string& text) {
   TRY(cluster.change_catalog(
       wire::CreateTopicRequest{topic, static_cast<uint32_t>(partitions.value_or(1)),
                                static_cast<uint32_t>(replication.value_or(0)), settings.set}));
-  return Json{{"topic", topic}};
-}
-
-Result<Json> post_settings(ClusterReader& cluster, const std::string& topic,
-                           const std::string& text) {
-  ASSIGN(const Body body, Body::parse(text, {"settings"}));
-  ASSIGN(const auto change, settings_in(body, topic));
-  TRY(cluster.change_catalog(change));
   return Json{{"topic", topic}};
 }
 

@@ -28,8 +28,9 @@ bool is_session(const Path& path) { return path == Path{"api", "v1", "session"};
 
 /// The other endpoints show a caller only what its permissions cover.
 bool is_about_cluster(const Path& path) {
-  return !is_api(path) || (path[2] != "topics" && path[2] != "groups" &&
-                           path[2] != "transactions" && path[2] != "queues");
+  return !is_api(path) ||
+         (path[2] != "topics" && path[2] != "groups" && path[2] != "transactions" &&
+          path[2] != "queues" && path[2] != "settings");
 }
 
 Error needs_tls() { return {Code::kUnsupported, "this page needs TLS: use https://"}; }
@@ -49,6 +50,10 @@ PostHandler post_handler_of(const Path& path) {
   if (path == Path{"api", "v1", "topics"})
     return [](ClusterReader& cluster, const std::string&, const std::string& body) {
       return post_topic(cluster, body);
+    };
+  if (path == Path{"api", "v1", "settings"})
+    return [](ClusterReader& cluster, const std::string&, const std::string& body) {
+      return post_defaults(cluster, body);
     };
   if (is_part(path, "topics", "settings")) return post_settings;
   if (is_part(path, "topics", "records")) return post_record;
@@ -83,7 +88,8 @@ Result<Json> call_endpoint(ClusterReader& cluster, decoding::RecordDecoder* deco
       {"rebuilds", get_rebuilds}, {"balance", get_balance},
       {"users", get_users},       {"acls", get_acls},
       {"events", get_events},     {"backups", get_backups},
-      {"links", get_links},       {"connections", get_connections}};
+      {"links", get_links},       {"connections", get_connections},
+      {"settings", get_defaults}};
   const Path path(target.path.begin() + 2, target.path.end());
   const auto collection = kCollections.find(path[0]);
   if (path.size() == 1 && collection != kCollections.end()) return collection->second(cluster);

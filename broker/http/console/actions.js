@@ -2,7 +2,7 @@
 import {post} from "./api.js";
 import {action} from "./dialog.js";
 import {table} from "./table.js";
-import {count, el, input, muted, pathOf, select} from "./ui.js";
+import {badge, bytes, count, el, input, muted, pathOf, select} from "./ui.js";
 
 const textArea = (label, name, rows) => el("label", {}, label, el("textarea", {name, rows, spellcheck: false}));
 const numberOrNone = text => text === "" ? undefined : Number(text);
@@ -40,15 +40,28 @@ export const createTopic = () => action({
   },
 });
 
+function lossNotes({records, bytes: size, unknown_partitions, starts_compaction, ends_tiering}) {
+  return [
+    records > 0 && `About ${count(records)} records (${bytes(size)}) would be deleted permanently.`,
+    unknown_partitions > 0 && `${count(unknown_partitions)} partitions could not be looked at, and may lose records.`,
+    starts_compaction && "Compaction would delete all but the last record of each key.",
+    ends_tiering && "The records that are only in the archive would be deleted.",
+  ].filter(Boolean).map(text => el("p", {}, badge("warn", "warning"), " ", text));
+}
+
+/** Without a topic, it changes the cluster's default. */
 export const changeSetting = (topic, {name, value: current}) => action({
-  label: "Change", title: `Change ${name} of ${topic}`, kind: "small",
+  label: "Change", title: topic ? `Change ${name} of ${topic}` : `Change the default of ${name}`, kind: "small",
   fields: () => input("Value (empty restores the default)", "value", {value: current ?? ""}),
-  plan(values) {
+  async plan(values) {
     const value = values.value.trim() || null;
+    const send = dry_run => post(topic ? pathOf("topics", topic, "settings") : "settings", {settings: {[name]: value}, dry_run});
+    const {changes: [change], loss} = await send(true);
+    const notes = lossNotes(loss);
+    if (notes.length === 0 && /retention|cleanup/.test(name)) notes.push(el("p", {}, "This deletes no record now."));
     return {
-      effect: [summary([["From", current], ["To", value ?? muted("the default")]]),
-               /retention|cleanup/.test(name) ? el("p", {}, "This can delete records permanently.") : null],
-      apply: () => post(pathOf("topics", topic, "settings"), {settings: {[name]: value}}).then(() => `Changed ${name}.`),
+      effect: [summary([["From", current], ["To", value ?? [change.new_value, " ", muted("(the default)")]]]), notes],
+      apply: () => send(false).then(() => `Changed ${name}.`),
     };
   },
 });

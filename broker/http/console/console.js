@@ -21,7 +21,7 @@ function pageFor(section, name, view) {
   if (section === "runbooks" && name) return runbook;
   if (section === "backups") return backups;
   if (section === "links") return name ? oneLink : links;
-  const lists = ["brokers", "topics", "groups", "transactions", "rebuilds", "connections", "events", "access"];
+  const lists = ["brokers", "topics", "defaults", "groups", "transactions", "rebuilds", "connections", "events", "access"];
   return lists.includes(section) ? pages[section] : pages.overview;
 }
 

@@ -90,7 +90,7 @@ function topicState(topic) {
 
 export async function topics() {
   const rows = (await get("topics")).topics.sort((a, b) => a.internal - b.internal);
-  return [heading("Topics", createTopic()), card(null, table([
+  return [heading("Topics", link("Topic defaults", "defaults"), createTopic()), card(null, table([
     ["Topic", topic => [link(topic.topic, "topics", topic.topic), " ", topic.internal ? badge("internal") : null]],
     ["State", topicState],
     ["Partitions", topic => count(topic.partition_count), "number"],
@@ -100,17 +100,22 @@ export async function topics() {
   ], rows, "There are no topics."))];
 }
 
+/** A topic without a name stands for the cluster's defaults. */
 function settingTable(topic, settings) {
   // The API lists it only where it is set, because Kafka has no such config.
   const protection = {name: "deletion.protection", value: "false", source: "default", has_effect: true};
-  if (!settings.some(({name}) => name === protection.name)) settings.unshift(protection);
-  const rank = setting => setting.source === "topic" ? 0 : setting.has_effect ? 1 : 2;
+  if (topic.topic && !settings.some(({name}) => name === protection.name)) settings.unshift(protection);
+  const rank = setting => setting.source === (topic.topic ? "topic" : "cluster") ? 0 : setting.has_effect ? 1 : 2;
   return table([
     ["Setting", setting => [setting.name, " ", setting.has_effect ? null : badge("no effect")]],
     ["Value", setting => setting.value],
     ["Set by", setting => setting.source === "default" ? muted("default") : badge(setting.source)],
     ["", setting => topic.internal ? null : changeSetting(topic.topic, setting), "number"],
   ], settings.sort((a, b) => rank(a) - rank(b)), "", {part: "settings"});
+}
+
+export async function defaults() {
+  return [el("h1", {}, "Topic defaults"), card(null, settingTable({}, (await get("settings")).settings))];
 }
 
 export async function topic(query, name) {
