@@ -210,6 +210,10 @@ Result<void> Admin::set_offsets(const std::string& group,
                                 const std::map<TopicPartition, int64_t>& offsets) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).set_offsets(group, offsets);
 }
+Result<void> Admin::delete_offsets(const std::string& group,
+                                   const std::vector<TopicPartition>& partitions) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).delete_offsets(group, partitions);
+}
 Result<BrokerStatus> Admin::broker_status(const std::string& address,
                                           std::optional<milliseconds> patience) {
   return AdminCore(impl_->runtime, timeouts(impl_->config, patience)).broker_status(address);

@@ -127,6 +127,12 @@ struct GroupState {
   bool operator==(const GroupState&) const = default;
 };
 
+/// It stops at 0.
+constexpr Offset shifted(Offset offset, int64_t by) {
+  const auto step = static_cast<uint64_t>(by);
+  return {by < 0 && offset.value < 0 - step ? 0 : offset.value + step};
+}
+
 struct GroupPosition {
   std::optional<Offset> committed;  ///< nothing: its lag counts from the log start
   std::string member;

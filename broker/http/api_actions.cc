@@ -1,4 +1,6 @@
 // The endpoints that change the cluster. Each sends native requests with the caller's rights.
+#include <array>
+
 #include "base/record_batch.h"
 #include "base/system_env.h"
 #include "broker/api/topic_configs.h"
@@ -20,23 +22,35 @@ std::optional<ByteView> bytes_or_null(const std::optional<std::string>& text) {
   return text ? std::optional(view_of(*text)) : std::nullopt;
 }
 
-Result<broker::OffsetReset> reset_in(const Body& body, const std::string& group,
-                                     const Metadata::Topic& topic) {
+Result<broker::OffsetReset> reset_in(const Body& body, const std::string& group) {
   broker::OffsetReset reset{group};
   ASSIGN(reset.is_dry_run, body.flag("dry_run"));
-  ASSIGN(const auto only, body.number("partition", 0, std::ssize(topic.partitions) - 1));
+  ASSIGN(reset.deletes, body.flag("delete"));
+  ASSIGN(reset.takes_all_topics, body.flag("all_topics"));
+  ASSIGN(reset.shift, body.number("shift_by", -Body::kMaxNumber, Body::kMaxNumber));
+  ASSIGN(reset.time_ms, body.number("time", 0, Body::kMaxNumber));
   ASSIGN(const auto to, body.text("to"));
   ASSIGN(const auto offset, body.number("offset", 0, Body::kMaxNumber));
-  ASSIGN(const auto time, body.number("time", 0, Body::kMaxNumber));
-  if ((to ? 1 : 0) + (offset ? 1 : 0) + (time ? 1 : 0) != 1 || (to && to != "start" && to != "end"))
-    return Error{Code::kInvalidArgument, "give one of to (start or end), offset and time"};
+  const std::array targets = {to.has_value(), offset.has_value(), reset.time_ms.has_value(),
+                              reset.shift.has_value(), reset.deletes};
+  if (std::ranges::count(targets, true) != 1 || (to && to != "start" && to != "end"))
+    return Error{Code::kInvalidArgument,
+                 "give one of to (start or end), offset and time, or shift_by or delete"};
+  if (reset.takes_all_topics && !(body["topic"].is_null() && body["partition"].is_null()))
+    return Error{Code::kInvalidArgument, "all_topics cannot be used with topic or partition"};
   reset.offset = {to == "end" ? UINT64_MAX : static_cast<uint64_t>(offset.value_or(0))};
-  reset.time_ms = time;
+  return reset;
+}
+
+Result<std::vector<wire::TopicPartition>> partitions_in(const Body& body,
+                                                        const Metadata::Topic& topic) {
+  ASSIGN(const auto only, body.number("partition", 0, std::ssize(topic.partitions) - 1));
+  std::vector<wire::TopicPartition> partitions;
   for (const auto& partition : topic.partitions) {
     if (!only || partition.partition == *only)
-      reset.partitions.push_back({topic.id, partition.partition});
+      partitions.push_back({topic.id, partition.partition});
   }
-  return reset;
+  return partitions;
 }
 
 }  // namespace
@@ -91,11 +105,19 @@ Result<Json> post_record(ClusterReader& cluster, const std::string& topic,
 
 Result<Json> post_offsets(ClusterReader& cluster, const std::string& group,
                           const std::string& text) {
-  ASSIGN(const Body body,
-         Body::parse(text, {"topic", "partition", "to", "offset", "time", "dry_run"}));
-  ASSIGN(const std::string name, topic_in(body));
-  ASSIGN(const Metadata metadata, cluster.topic(name));
-  ASSIGN(const broker::OffsetReset reset, reset_in(body, group, metadata.topics.front()));
+  ASSIGN(const Body body, Body::parse(text, {"topic", "partition", "to", "offset", "time",
+                                             "dry_run", "shift_by", "delete", "all_topics"}));
+  ASSIGN(broker::OffsetReset reset, reset_in(body, group));
+  Metadata metadata;
+  if (reset.takes_all_topics) {
+    ASSIGN(metadata, cluster.everything());
+  } else {
+    ASSIGN(const std::string name, topic_in(body));
+    ASSIGN(metadata, cluster.topic(name));
+    ASSIGN(reset.partitions, partitions_in(body, metadata.topics.front()));
+  }
+  std::map<TopicId, std::string> names;
+  for (const Metadata::Topic& topic : metadata.topics) names[topic.id] = topic.name;
   ASSIGN(const auto moved,
          cluster.run<std::vector<broker::MovedOffset>>(
              [reset](const broker::Router& router, const broker::RouteLimits& limits) {
@@ -105,9 +127,10 @@ Result<Json> post_offsets(ClusterReader& cluster, const std::string& group,
   for (const broker::MovedOffset& one : moved)
     offsets.push_back({{"partition", one.where.partition},
                        {"previous", one.previous ? Json(one.previous->value) : Json()},
-                       {"offset", one.offset.value}});
+                       {"offset", one.offset ? Json(one.offset->value) : Json()},
+                       {"topic", names[one.where.topic]}});
   return Json{{"group", group},
-              {"topic", name},
+              {"topic", body["topic"]},
               {"dry_run", reset.is_dry_run},
               {"offsets", std::move(offsets)}};
 }

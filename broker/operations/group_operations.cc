@@ -4,6 +4,7 @@ namespace strandlog::broker {
 namespace {
 
 using NewOffsets = std::vector<wire::CommittedOffset>;
+using Committed = std::map<wire::TopicPartition, Offset>;
 
 Async<NewOffsets> offsets_at_time(const Router& router, const OffsetReset& reset,
                                   RouteLimits limits) {
@@ -21,7 +22,7 @@ Async<NewOffsets> offsets_at_time(const Router& router, const OffsetReset& reset
 }
 
 Async<NewOffsets> offsets_within_logs(const Router& router, const OffsetReset& reset,
-                                      RouteLimits limits) {
+                                      const Committed& committed, RouteLimits limits) {
   wire::ListOffsetsRequest request;
   for (const wire::TopicPartition& where : reset.partitions) request.items.push_back({where});
   auto asking = router.ask_leaders<wire::ListOffsetsAnswer>(std::move(request), limits);
@@ -29,7 +30,9 @@ Async<NewOffsets> offsets_within_logs(const Router& router, const OffsetReset& r
   NewOffsets offsets;
   for (const auto& item : items) {
     if (item.error) co_return to_error(*item.error);
-    offsets.push_back({item.where, std::min(std::max(reset.offset, item.start), item.end)});
+    const Offset wanted =
+        reset.shift ? wire::shifted(committed.at(item.where), *reset.shift) : reset.offset;
+    offsets.push_back({item.where, std::min(std::max(wanted, item.start), item.end)});
   }
   co_return offsets;
 }
@@ -48,21 +51,39 @@ Async<std::vector<MovedOffset>> reset_offsets(const Router& router, OffsetReset 
   if (before.groups.empty()) co_return missing;
   if (!before.groups.front().members.empty()) co_return active;
 
+  Committed committed;
+  for (const wire::CommittedOffset& one : before.groups.front().offsets) {
+    if (router.catalog().partition(one.where) == nullptr) continue;
+    committed[one.where] = one.offset;
+    if (reset.takes_all_topics) reset.partitions.push_back(one.where);
+  }
+  if (reset.shift || reset.deletes)
+    std::erase_if(reset.partitions, [&](const auto& one) { return !committed.contains(one); });
+  if (reset.partitions.empty())
+    co_return Error{Code::kNotFound, "the group has no committed offset there"};
+
   wire::CommitOffsetsRequest request;
   request.commit.group = reset.group;
-  AWAIT_ASSIGN(request.commit.items,
-               (reset.time_ms ? offsets_at_time : offsets_within_logs)(router, reset, limits));
+  request.commit.removes = reset.deletes;
+  if (reset.deletes) {
+    for (const wire::TopicPartition& one : reset.partitions)
+      request.commit.items.push_back({one, Offset{}});
+  } else if (reset.time_ms) {
+    AWAIT_ASSIGN(request.commit.items, offsets_at_time(router, reset, limits));
+  } else {
+    AWAIT_ASSIGN(request.commit.items, offsets_within_logs(router, reset, committed, limits));
+  }
   if (!reset.is_dry_run) {
     AWAIT_ASSIGN(const auto answer, answer_of<wire::CommitOffsetsAnswer>(
                                         router.call_coordinator(reset.group, request, limits)));
     if (!answer.refused.empty()) co_return active;
   }
-  std::map<wire::TopicPartition, std::optional<Offset>> previous;
-  for (const wire::CommittedOffset& one : before.groups.front().offsets)
-    previous[one.where] = one.offset;
   std::vector<MovedOffset> moved;
-  for (const wire::CommittedOffset& one : request.commit.items)
-    moved.push_back({one.where, previous[one.where], one.offset});
+  for (const wire::CommittedOffset& one : request.commit.items) {
+    moved.push_back({one.where, {}, {}});
+    if (committed.contains(one.where)) moved.back().previous = committed.at(one.where);
+    if (!reset.deletes) moved.back().offset = one.offset;
+  }
   co_return moved;
 }
 

@@ -72,6 +72,8 @@ class AdminCore {
   Result<void> delete_group(const std::string& name);
   Result<void> set_offsets(const std::string& group,
                            const std::map<TopicPartition, int64_t>& offsets);
+  Result<void> delete_offsets(const std::string& group,
+                              const std::vector<TopicPartition>& partitions);
   Result<std::vector<TransactionDescription>> list_transactions();
   Result<TransactionDescription> describe_transaction(const std::string& id);
   Result<void> abort_transaction(const std::string& id);
@@ -108,6 +110,8 @@ class AdminCore {
   };
   Result<Topics> all_topics();
   Result<wire::GroupState> group_state(const std::string& name);
+  Result<void> commit_offsets(const std::string& group,
+                              const std::map<TopicPartition, int64_t>& offsets, bool removes);
   /// It has the lags that it got, also after an error.
   Result<void> count_lag(const std::vector<wire::GroupState>& groups, const Topics& topics,
                          std::vector<GroupLag>& lags);

@@ -1,6 +1,7 @@
 // AdminCore: groups of consumers.
 #include <algorithm>
 
+#include "base/version.h"
 #include "client/admin/admin_core.h"
 #include "client/lookup/coordinator.h"
 #include "client/lookup/record_counts.h"
@@ -165,12 +166,41 @@ Result<void> AdminCore::delete_group(const std::string& name) {
 
 Result<void> AdminCore::set_offsets(const std::string& group,
                                     const std::map<TopicPartition, int64_t>& offsets) {
+  return commit_offsets(group, offsets, false);
+}
+
+// As in Kafka, a group may drop a topic that it no longer reads while it reads others.
+Result<void> AdminCore::delete_offsets(const std::string& group,
+                                       const std::vector<TopicPartition>& partitions) {
+  const auto state = group_state(group);
+  if (!state.ok()) return state.error();
+  std::set<std::string> read;
+  for (const wire::GroupMember& member : state->members)
+    read.insert(member.topics.begin(), member.topics.end());
+  std::map<TopicPartition, int64_t> offsets;
+  for (const TopicPartition& where : partitions) {
+    if (read.contains(where.topic))
+      return public_error(strandlog::Code::kConflict,
+                          "a member of group \"" + group + "\" reads " + where.topic +
+                              ": stop it before you delete these offsets");
+    offsets[where] = 0;
+  }
+  return commit_offsets(group, offsets, true);
+}
+
+Result<void> AdminCore::commit_offsets(const std::string& group,
+                                       const std::map<TopicPartition, int64_t>& offsets,
+                                       bool removes) {
   wire::MetadataRequest all;
   all.all = all.complete = true;  // what it does not name is not there
   auto known = metadata(std::move(all));
   if (!known.ok()) return known.error();
+  // An older broker would ignore the flag, and commit the offsets.
+  if (removes && known->feature_level < kLevelKafka)
+    return public_error(strandlog::Code::kUnsupported, "deleting offsets needs feature level 3");
   wire::CommitOffsetsRequest request;
   request.commit.group = group;
+  request.commit.removes = removes;
   for (const auto& [where, offset] : offsets) {
     auto topic = std::find_if(known->topics.begin(), known->topics.end(),
                               [&](const auto& one) { return one.name == where.topic; });

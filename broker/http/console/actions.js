@@ -93,9 +93,11 @@ export const produceRecord = topic => action({
 });
 
 function targetFields() {
-  const to = select("To", "to", [["start", "the start"], ["end", "the end"], ["offset", "an offset"], ["time", "a time"]]);
+  const to = select("To", "to", [["start", "the start"], ["end", "the end"], ["offset", "an offset"], ["time", "a time"],
+                                 ["shift_by", "the committed offset plus…"], ["delete", "no offset"]]);
   const details = new Map([
     ["offset", input("Offset", "offset", {type: "number", min: 0, required: ""})],
+    ["shift_by", input("Shift by", "shift_by", {type: "number", required: ""})],
     ["time", input("Time (UTC)", "time", {type: "datetime-local", step: "any", required: ""})],
   ]);
   to.addEventListener("input", ({target}) => {
@@ -108,16 +110,18 @@ function targetFields() {
 export const resetOffsets = (group, topics) => action({
   label: "Reset offsets", title: `Reset the offsets of ${group}`,
   fields: () => [
-    select("Topic", "topic", topics.map(topic => [topic])),
+    select("Topic", "topic", [...topics.map(topic => [topic]), ["*", "all topics"]]),
     input("Partition", "partition", {type: "number", min: 0, placeholder: "all"}),
     targetFields(),
   ],
-  async plan({topic, partition, to, offset, time}) {
-    const target = to === "offset" ? {offset: Number(offset)} : to === "time" ? {time: Date.parse(`${time}Z`)} : {to};
+  async plan({topic, partition, to, offset, time, shift_by}) {
+    const targets = {offset: Number(offset), time: Date.parse(`${time}Z`), shift_by: Number(shift_by), delete: true};
+    const target = to in targets ? {[to]: targets[to]} : {to};
+    const topics = topic === "*" ? {all_topics: true} : {topic};
     const send = dry_run =>
-      post(pathOf("groups", group, "offsets"), {topic, partition: numberOrNone(partition), ...target, dry_run});
+      post(pathOf("groups", group, "offsets"), {...topics, partition: numberOrNone(partition), ...target, dry_run});
     const changes = ({offsets}) => table([
-      ["Partition", row => `${topic}/${row.partition}`],
+      ["Partition", row => `${row.topic}/${row.partition}`],
       ["From", row => count(row.previous), "number"],
       ["To", row => count(row.offset), "number"],
     ], offsets, "", {part: "offsets", isTemporary: true});

@@ -486,6 +486,9 @@ class STRANDLOG_API Admin {
   /// Where its consumers begin next time. kConflict while it has members.
   Result<void> set_offsets(const std::string& group,
                            const std::map<TopicPartition, int64_t>& offsets);
+  /// The group loses its offsets in these partitions. kConflict while a member reads their topic.
+  Result<void> delete_offsets(const std::string& group,
+                              const std::vector<TopicPartition>& partitions);
   /// By ID, without partitions and groups.
   Result<std::vector<TransactionDescription>> list_transactions();
   /// kNotFound.
