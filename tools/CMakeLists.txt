@@ -9,8 +9,8 @@ strandlog_library(tools
     cli/admin/health.cc
     cli/admin/health_survey.cc
     cli/admin/losses.cc
-    cli/admin/orphans.cc
     cli/admin/offsets.cc
+    cli/admin/orphans.cc
     cli/admin/partition.cc
     cli/admin/repairs.cc
     cli/admin/restore.cc
@@ -36,6 +36,7 @@ strandlog_library(tools
     cli/frame/last_records.cc
     cli/frame/output.cc
     cli/frame/position.cc
+    cli/frame/spellings.cc
     cli/frame/time_text.cc
     cli/frame/waiting.cc
     cli/help.cc

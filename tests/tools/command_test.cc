@@ -4,7 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <iterator>
 #include <set>
+#include <sstream>
 
 #include "tools/cli/frame/ask.h"
 
@@ -53,9 +55,8 @@ TEST(CommandTable, NoOptionCollidesWithAGlobalOneOrAnother) {
 
 TEST(CommandTable, EveryCommandParsesItsOwnDefaults) {
   for (const auto& command : commands()) {
-    std::vector<std::string> arguments = {command.path.substr(0, command.path.find(' '))};
-    if (command.path.find(' ') != std::string::npos)
-      arguments.push_back(command.path.substr(command.path.find(' ') + 1));
+    std::istringstream path(command.path);
+    std::vector<std::string> arguments(std::istream_iterator<std::string>(path), {});
     for (const auto& positional : command.positionals)
       if (positional.required) arguments.push_back("x");
 
@@ -182,6 +183,45 @@ TEST(CommandParser, NamesTheNearestCommand) {
   EXPECT_EQ(parse({"topic", "--help"})->command->path, "help");
   EXPECT_EQ(parse({"--version"})->command->path, "version");
   EXPECT_THAT(failure({"topic", "list", "--servr", "x"}), HasSubstr("did you mean \"server\"?"));
+}
+
+TEST(CommandParser, TakesTheSpellingsOfOtherTools) {
+  const auto path = [](std::vector<std::string> words) {
+    return parse(std::move(words)).value().command->path;
+  };
+  EXPECT_EQ(path({"topics", "ls"}), "topic list");
+  EXPECT_EQ(path({"topic", "consume", "t", "--from-beginning"}), "consume");
+  EXPECT_EQ(path({"cluster", "health"}), "health");
+  EXPECT_EQ(path({"topic", "create", "t", "-c", "a=b"}), "topic create");
+  EXPECT_EQ(parse({"--json", "group", "ls"})->format, OutputFormat::kJson);
+  EXPECT_THAT(failure({"group", "ls", "--json", "-o", "names"}), HasSubstr("--json cannot"));
+  EXPECT_EQ(parse_position("earliest", 0)->kind, PositionText::Kind::kStart);
+  EXPECT_EQ(parse_position("latest", 0)->kind, PositionText::Kind::kEnd);
+}
+
+TEST(CommandParser, TakesTailsFlagForFollowOnlyWhereItCannotBeAFormat) {
+  for (const auto& words : std::vector<std::vector<std::string>>{
+           {"tail", "-f", "t"}, {"tail", "t", "-f"}, {"tail", "-f", "-n", "5", "t"}}) {
+    const auto invocation = parse(words);
+    ASSERT_TRUE(invocation.ok()) << invocation.error().text;
+    EXPECT_THAT(invocation->positionals, ElementsAre("t"));
+    EXPECT_FALSE(invocation->values.has("format"));
+  }
+  EXPECT_EQ(parse({"tail", "-f", "%v", "t"})->values.text("format"), "%v");
+  EXPECT_THAT(failure({"tail", "-f", "%v"}), HasSubstr("needs TOPIC"));
+}
+
+TEST(CommandParser, TakesDryRunOnlyWhereNothingHappensWithoutYes) {
+  EXPECT_TRUE(parse({"topic", "trim", "t", "--dry-run"})->asks_for_dry_run());
+  EXPECT_THAT(failure({"topic", "trim", "t", "--dry-run", "--yes"}), HasSubstr("cannot be used"));
+  EXPECT_THAT(failure({"topic", "delete", "t", "--dry-run"}), HasSubstr("no option"));
+}
+
+TEST(CommandParser, SuggestsFromAllCommands) {
+  EXPECT_THAT(failure({"group", "reset", "g"}), HasSubstr("did you mean \"offsets set\"?"));
+  EXPECT_THAT(failure({"drain", "3"}), HasSubstr("did you mean \"broker drain\"?"));
+  EXPECT_THAT(failure({"list", "topics"}), HasSubstr("did you mean \"topic list\"?"));
+  EXPECT_THAT(failure({"topic", "tail", "t"}), HasSubstr("did you mean \"tail\"?"));
 }
 
 TEST(CommandParser, CountsPositionals) {

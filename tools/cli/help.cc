@@ -5,6 +5,7 @@
 #include "base/option_types.h"
 #include "base/version.h"
 #include "tools/cli/frame/command.h"
+#include "tools/cli/frame/spellings.h"
 
 namespace strandlog::tools {
 
@@ -35,26 +36,22 @@ Json command_json(const Command& command) {
 namespace {
 
 Result<Exit> help(Invocation& invocation) {
+  std::vector<std::string> words = invocation.positionals;
+  if (!words.empty()) words.front() = usual_noun(words.front());
   std::string path;
-  for (const auto& word : invocation.positionals) path += (path.empty() ? "" : " ") + word;
-  for (const auto& command : commands())
-    if (!path.empty() && path == command.alias) path = command.path;
+  for (const auto& word : words) path += (path.empty() ? "" : " ") + word;
+  if (const NamedCommand named = find_command(words);
+      named.command != nullptr && named.words == words.size())
+    path = named.command->path;
   const size_t width = terminal_width(STDOUT_FILENO);
   Report report{.document = Json::array()};
-  std::vector<std::string> nouns;
   for (const auto& command : commands()) {
-    const std::string noun = command.path.substr(0, command.path.find(' '));
-    nouns.push_back(noun);
-    if (!path.empty() && path != command.path && path != noun) continue;
+    if (!path.empty() && path != command.path && !command.path.starts_with(path + " ")) continue;
     report.document.push_back(command_json(command));
     report.names.push_back(command.path);
     if (path == command.path) report.table = command_help(command, width);
   }
-  if (report.names.empty()) {
-    return Error{Code::kInvalidArgument, "unknown command \"" + path + "\"" +
-                                             did_you_mean(path, nouns) +
-                                             "\n  all commands: strandlog help"};
-  }
+  if (report.names.empty()) return unknown_command(invocation.positionals);
   if (report.table.empty()) report.table = overview(path, width);
   invocation.print(report);
   return Exit::kDone;
@@ -90,7 +87,7 @@ std::vector<Command> help_commands() {
       {.path = "help",
        .summary = "show help for a command, or list all commands",
        .positionals = {{.name = "COMMAND",
-                        .help = "a command name of one or two words",
+                        .help = "the name of a command, or its first word",
                         .required = false,
                         .repeated = true}},
        .examples = {"strandlog help topic create", "strandlog help dev"},

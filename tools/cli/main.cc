@@ -63,7 +63,8 @@ Result<Exit> run(Invocation& invocation) {
                       .names = {command.path}});
     return Exit::kDone;
   }
-  return invocation.command->handler(invocation);
+  ASSIGN(const Exit exit, invocation.command->handler(invocation));
+  return exit == Exit::kUsage && invocation.asks_for_dry_run() ? Exit::kDone : exit;
 }
 
 int main(int argc, char** argv) {

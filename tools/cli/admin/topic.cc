@@ -275,6 +275,7 @@ std::vector<Command> topic_commands() {
                     .max = 15,
                     .help = "replicas of each partition (default: 3, or all brokers if fewer)"},
                    {.name = "config",
+                    .flag = 'c',
                     .type = OptionType::kRepeated,
                     .unit = "KEY=VALUE",
                     .help = "a setting of the topic; may be repeated"}},

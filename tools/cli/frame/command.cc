@@ -1,44 +1,19 @@
 // Command: the one static table of what `strandlog` can do, and how an invocation is parsed.
 #include "tools/cli/frame/command.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 
 #include "base/option_print.h"
 #include "base/option_types.h"
 #include "base/printable.h"
+#include "tools/cli/frame/spellings.h"
 
 namespace strandlog::tools {
 namespace {
 
 Error usage(std::string text) { return Error{Code::kInvalidArgument, std::move(text)}; }
-
-const Command* command_at(const std::string& path) {
-  for (const auto& command : commands())
-    if (command.path == path || (!path.empty() && command.alias == path)) return &command;
-  return nullptr;
-}
-
-std::string first_word(const std::string& path) { return path.substr(0, path.find(' ')); }
-
-Error unknown_command(const std::vector<std::string>& words) {
-  std::vector<std::string> nouns;
-  std::vector<std::string> verbs;
-  for (const auto& command : commands()) {
-    const std::string noun = first_word(command.path);
-    nouns.push_back(noun);
-    if (noun == words[0] && noun != command.path)
-      verbs.push_back(command.path.substr(noun.size() + 1));
-  }
-  if (verbs.empty()) {
-    return usage("unknown command \"" + words[0] + "\"" + did_you_mean(words[0], nouns) +
-                 "\n  all commands: strandlog help");
-  }
-  if (words.size() == 1)
-    return usage(words[0] + " needs a subcommand\n  see: strandlog help " + words[0]);
-  return usage("unknown command \"" + words[0] + " " + words[1] + "\"" +
-               did_you_mean(words[1], verbs) + "\n  see: strandlog help " + words[0]);
-}
 
 OptionTable options_table(const Command* command) {
   OptionTable table = global_options();
@@ -71,17 +46,11 @@ OutputFormat format_of(const std::string& text) {
 
 /// The command named by the first words, which are then taken out of `arguments`.
 Result<const Command*> take_command(std::vector<std::string>& arguments) {
-  const auto places = leading_words(global_options(), arguments, 2);
+  const auto places = leading_words(global_options(), arguments, kMaxCommandWords);
   if (places.empty()) return static_cast<const Command*>(nullptr);
   std::vector<std::string> words;
   for (size_t place : places) words.push_back(arguments[place]);
-  const Command* command = nullptr;
-  size_t used = 2;
-  if (words.size() == 2) command = command_at(words[0] + " " + words[1]);
-  if (command == nullptr) {
-    command = command_at(words[0]);
-    used = 1;
-  }
+  const auto [command, used] = find_command(words);
   if (command == nullptr) return unknown_command(words);
   for (size_t i = used; i-- > 0;)
     arguments.erase(arguments.begin() + static_cast<std::ptrdiff_t>(places[i]));
@@ -91,10 +60,24 @@ Result<const Command*> take_command(std::vector<std::string>& arguments) {
 /// What other programs answer to.
 std::vector<std::string> in_our_words(std::vector<std::string> arguments) {
   if (arguments == std::vector<std::string>{"--version"}) return {"version"};
-  const bool asks_for_help =
-      arguments.size() == 2 && (arguments[1] == "--help" || arguments[1] == "-h");
-  if (asks_for_help && command_at(arguments[0]) == nullptr) return {"help", arguments[0]};
-  return arguments;
+  if (arguments.size() < 2 || (arguments.back() != "--help" && arguments.back() != "-h"))
+    return arguments;
+  std::vector<std::string> words(arguments.begin(), arguments.end() - 1);
+  if (words.front().starts_with('-') || find_command(words).command != nullptr) return arguments;
+  words.insert(words.begin(), "help");
+  return words;
+}
+
+/// Other tools need --dry-run for what these do without --yes.
+void accept_dry_run(Command& command) {
+  const auto has = [&](const char* name) {
+    return std::ranges::count(command.options, name, &Option::name) > 0;
+  };
+  if (!has("yes") || has("dry-run")) return;
+  command.options.push_back({.name = "dry-run",
+                             .type = OptionType::kBool,
+                             .help = "the same as leaving out --yes, but with exit code 0"});
+  command.is_dry_run_by_default = true;
 }
 
 /// A variable that is set to nothing says nothing.
@@ -111,6 +94,15 @@ Result<void> read_globals(Invocation& invocation) {
   invocation.verbose = values.flag("verbose");
   invocation.format_given = values.has("output");
   if (invocation.format_given) invocation.format = format_of(values.text("output"));
+  if (values.flag("json")) {
+    if (invocation.format != OutputFormat::kJson && invocation.format_given &&
+        values.origin("output") >= values.origin("json"))
+      return usage("--json cannot be used with -o: both set the output format");
+    invocation.format = OutputFormat::kJson;
+    invocation.format_given = true;
+  }
+  if (invocation.asks_for_dry_run() && values.flag("yes"))
+    return usage("--dry-run cannot be used with --yes");
   invocation.servers = values.list("server");
   invocation.positionals = values.positionals();
   if (!invocation.servers.empty()) return {};
@@ -132,6 +124,7 @@ const std::vector<Command>& commands() {
           top_commands(),       bench_commands(),   explain_commands(),  completion_commands(),
           help_commands()})
       all.insert(all.end(), part.begin(), part.end());
+    std::ranges::for_each(all, accept_dry_run);
     return all;
   }();
   return kAll;
@@ -170,6 +163,7 @@ const OptionTable& global_options() {
        .type = OptionType::kChoice,
        .choices = {"table", "json", "jsonl", "names"},
        .help = "output format"},
+      {.name = "json", .type = OptionType::kBool, .help = "the same as -o json"},
       {.name = "timeout",
        .type = OptionType::kDuration,
        .unit = "s",
@@ -190,10 +184,13 @@ const OptionTable& global_options() {
   return kGlobal;
 }
 
-Result<Invocation> parse_invocation(const CommandLine& line) {
+namespace {
+
+Result<Invocation> parse_arguments(const Command* command,
+                                   const std::vector<std::string>& arguments,
+                                   const CommandLine& line) {
   Invocation invocation;
-  auto arguments = in_our_words(line.arguments);
-  ASSIGN(invocation.command, take_command(arguments));
+  invocation.command = command;
   // The profile says which cluster, not what a command does.
   const auto from_profile = parse_options(
       global_options(), {.file_name = line.profile_name, .file_text = line.profile_text});
@@ -213,6 +210,22 @@ Result<Invocation> parse_invocation(const CommandLine& line) {
   if (invocation.command != nullptr && !invocation.help)
     TRY(check_positionals(*invocation.command, invocation.positionals));
   return invocation;
+}
+
+}  // namespace
+
+Result<Invocation> parse_invocation(const CommandLine& line) {
+  auto arguments = in_our_words(line.arguments);
+  ASSIGN(const Command* command, take_command(arguments));
+  auto invocation = parse_arguments(command, arguments, line);
+  // In `tail -f orders`, -f cannot mean a format. It means what tail does anyway.
+  if (invocation.ok() || command == nullptr || command->path != "tail") return invocation;
+  const auto flag = std::ranges::find(arguments, "-f");
+  if (flag == arguments.end()) return invocation;
+  const auto next = arguments.erase(flag);
+  if (next != arguments.end() && next->find('%') != std::string::npos) return invocation;
+  auto following = parse_arguments(command, arguments, line);
+  return following.ok() ? following : invocation;
 }
 
 void Invocation::note(std::string_view text) const {
@@ -330,7 +343,7 @@ std::string overview(const std::string& noun, size_t width) {
     out = "strandlog COMMAND [options]: manage a Strandlog cluster, its topics and records\n\n";
   }
   for (const auto& command : commands()) {
-    if (!noun.empty() && first_word(command.path) != noun) continue;
+    if (!noun.empty() && !command.path.starts_with(noun + " ")) continue;
     std::string use = "  " + command.path;
     for (const auto& positional : command.positionals)
       use += positional.required ? " " + positional.name : " [" + positional.name + "]";

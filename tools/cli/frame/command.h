@@ -31,7 +31,7 @@ using ExitMeanings = std::vector<std::pair<Exit, std::string>>;
 ExitMeanings asking(ExitMeanings meanings);
 
 struct Command {
-  std::string path;     ///< "topic create", or one word
+  std::string path;     ///< "topic create": one to three words
   std::string summary;  ///< one line, lower case, no full stop
   OptionTable options = {};
   std::vector<Positional> positionals = {};
@@ -40,7 +40,8 @@ struct Command {
   /// What its exit codes mean; those that every command has are added by the help.
   ExitMeanings exits = {};
   Handler handler = nullptr;
-  std::string alias = {};  ///< an older path with the same first word that still works
+  std::string alias = {};              ///< an older path with the same first word that still works
+  bool is_dry_run_by_default = false;  ///< commands() sets it for those with --yes
 };
 
 /// Every command, in the order help shows them.
@@ -61,6 +62,10 @@ struct Invocation {
   std::vector<std::string> servers;
   Out* out = nullptr;
 
+  /// The user has asked for the dry run that the command makes anyway without --yes.
+  bool asks_for_dry_run() const {
+    return command != nullptr && command->is_dry_run_by_default && values.flag("dry-run");
+  }
   /// A line to stderr, unless quiet.
   void note(std::string_view text) const;
   /// "127.0.0.1:7400 (default)": who was asked and why.

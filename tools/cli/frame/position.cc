@@ -30,8 +30,8 @@ int64_t PositionText::resolve(const client::Ends& ends) const {
 
 Result<PositionText> parse_position(std::string_view text, int64_t now_ms) {
   using Kind = PositionText::Kind;
-  if (text == "start") return PositionText{Kind::kStart, 0};
-  if (text == "end") return PositionText{Kind::kEnd, 0};
+  if (text == "start" || text == "earliest") return PositionText{Kind::kStart, 0};
+  if (text == "end" || text == "latest") return PositionText{Kind::kEnd, 0};
   if (text.starts_with('@')) {
     ASSIGN(const int64_t ms, parse_moment(text.substr(1), now_ms));
     return PositionText{Kind::kTime, ms};

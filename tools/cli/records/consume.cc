@@ -90,6 +90,8 @@ Result<Exit> consume(Invocation& invocation) {
   ASSIGN(auto reading, common(invocation));
   const int64_t now_ms = wall_now_ms();
   ASSIGN(reading.from, parse_position(invocation.values.text("from"), now_ms));
+  if (invocation.values.flag("from-beginning") && reading.from.kind != Kind::kStart)
+    return Error{Code::kInvalidArgument, "--from-beginning cannot be used with --from"};
   ASSIGN(reading.to, end_of(invocation.values, now_ms));
   reading.waits_for_offset =
       invocation.values.flag("follow") && invocation.values.origin("follow") != Origin::kDefault;
@@ -206,7 +208,8 @@ std::vector<Command> consume_commands() {
       {.name = "from",
        .unit = "POS",
        .fallback = "start",
-       .help = "where to start: start, end, N (an offset), +N (after the start), -N (before the "
+       .help = "where to start: start (or earliest), end (or latest), N (an offset), +N (after the "
+               "start), -N (before the "
                "end), @TIME (append time: 2026-05-04T10:11:12Z, seconds since 1970, or @-15m), "
                "record-time:TIME (the same by the records' own timestamps, as in Kafka), "
                "group:NAME (that group's committed offset, or the start if it has none)"},
@@ -215,7 +218,8 @@ std::vector<Command> consume_commands() {
        .help = "where to stop (exclusive), resolved when the command starts; without it the "
                "command keeps waiting for new records. Of several partitions, one that ends before "
                "offset N is read to its end; --follow waits for N"},
-      follow};
+      follow,
+      {.name = "from-beginning", .type = OptionType::kBool, .help = "the same as --from start"}};
   for (auto& option : reading_options()) consume_options.push_back(option);
   OptionTable cat_options = reading_options();
   cat_options.push_back({.name = "latest",
