@@ -34,6 +34,7 @@ strandlog_library(tools
     cli/frame/command.cc
     cli/frame/interrupt.cc
     cli/frame/last_records.cc
+    cli/frame/nouns.cc
     cli/frame/output.cc
     cli/frame/position.cc
     cli/frame/spellings.cc

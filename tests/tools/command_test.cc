@@ -80,6 +80,18 @@ TEST(CommandTable, HelpNamesEveryOptionAndFitsTheWidth) {
   }
 }
 
+TEST(CommandTable, TheHelpBeginsWithEveryNounOnOneScreen) {
+  for (const size_t width : {size_t{60}, size_t{80}}) {
+    const std::string screen = noun_overview(width);
+    EXPECT_TRUE(overview("", width).starts_with(screen));
+    EXPECT_LT(std::ranges::count(screen, '\n'), 24);
+    for (const auto& command : commands())
+      EXPECT_THAT(screen, ::testing::ContainsRegex(
+                              " " + command.path.substr(0, command.path.find(' ')) + "[, ]"));
+  }
+  EXPECT_THAT(overview("group", 80), HasSubstr("offsets set"));
+}
+
 TEST(CommandParser, TakesGlobalOptionsAnywhere) {
   const auto invocation =
       parse({"-s", "a:1,b:2", "topic", "-q", "create", "t", "-p", "6", "-o", "json", "-r3"});

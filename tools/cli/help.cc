@@ -52,6 +52,8 @@ Result<Exit> help(Invocation& invocation) {
     if (path == command.path) report.table = command_help(command, width);
   }
   if (report.names.empty()) return unknown_command(invocation.positionals);
+  if (path.empty() && ::isatty(STDOUT_FILENO) != 0 && !invocation.values.flag("all"))
+    report.table = noun_overview(width);
   if (report.table.empty()) report.table = overview(path, width);
   invocation.print(report);
   return Exit::kDone;
@@ -86,6 +88,9 @@ std::vector<Command> help_commands() {
   return {
       {.path = "help",
        .summary = "show help for a command, or list all commands",
+       .options = {{.name = "all",
+                    .type = OptionType::kBool,
+                    .help = "list every command, also on a terminal"}},
        .positionals = {{.name = "COMMAND",
                         .help = "the name of a command, or its first word",
                         .required = false,

@@ -53,7 +53,8 @@ CommandLine command_line(int argc, char** argv) {
 Result<Exit> run(Invocation& invocation) {
   const size_t width = terminal_width(STDOUT_FILENO);
   if (invocation.command == nullptr) {
-    invocation.out->write(overview("", width));
+    invocation.out->write(::isatty(STDOUT_FILENO) != 0 ? noun_overview(width)
+                                                       : overview("", width));
     return Exit::kDone;
   }
   if (invocation.help) {

@@ -339,9 +339,7 @@ std::string command_help(const Command& command, size_t width) {
 
 std::string overview(const std::string& noun, size_t width) {
   std::string out;
-  if (noun.empty()) {
-    out = "strandlog COMMAND [options]: manage a Strandlog cluster, its topics and records\n\n";
-  }
+  if (noun.empty()) out = noun_overview(width) + "\nall commands\n";
   for (const auto& command : commands()) {
     if (!noun.empty() && !command.path.starts_with(noun + " ")) continue;
     std::string use = "  " + command.path;
@@ -354,9 +352,8 @@ std::string overview(const std::string& noun, size_t width) {
     }
     out += use + wrapped(command.summary, width - 30, 30) + "\n";
   }
-  if (!noun.empty()) return out;
+  if (!noun.empty()) return out + related_commands(noun);
   out += "\nglobal options\n" + options_text(global_options(), width);
-  out += "\nmore: strandlog help COMMAND      start here: strandlog dev up -n 3\n";
   return out;
 }
 

@@ -94,6 +94,10 @@ std::string profile_path();
 std::string command_help(const Command& command, size_t width);
 Json command_json(const Command& command);
 std::string overview(const std::string& noun, size_t width);
+/// The start of the overview. It fits one screen, and is all that a terminal gets by default.
+std::string noun_overview(size_t width);
+/// A line about commands that users look for under this noun, or nothing.
+std::string related_commands(const std::string& noun);
 
 // One file per noun makes its part of the table.
 std::vector<Command> topic_commands();
