@@ -12,6 +12,7 @@ strandlog_library(tools
     cli/admin/offsets.cc
     cli/admin/orphans.cc
     cli/admin/partition.cc
+    cli/admin/profiles.cc
     cli/admin/repairs.cc
     cli/admin/restore.cc
     cli/admin/top.cc
@@ -37,6 +38,7 @@ strandlog_library(tools
     cli/frame/nouns.cc
     cli/frame/output.cc
     cli/frame/position.cc
+    cli/frame/profile.cc
     cli/frame/spellings.cc
     cli/frame/time_text.cc
     cli/frame/waiting.cc

@@ -14,6 +14,7 @@
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/cluster_ready.h"
 #include "tools/cli/frame/interrupt.h"
+#include "tools/cli/frame/profile.h"
 
 namespace strandlog::tools {
 namespace {
@@ -228,9 +229,14 @@ std::optional<int> given(const OptionValues& values, const char* name) {
   return static_cast<int>(values.integer(name));
 }
 
-void suggest_first_steps(const Invocation& invocation, const DevCluster& cluster) {
-  invocation.note(
-      "try:  printf 'a\\nb\\n' | strandlog produce hello --create && strandlog cat hello");
+/// `is_default`: a command without options reaches this cluster.
+void suggest_first_steps(const Invocation& invocation, const DevCluster& cluster, bool is_default) {
+  std::string program = "strandlog";
+  if (!is_default) program += " -s " + cluster.endpoint(1);
+  if (!is_default && cluster.is_secure())
+    program += " --key-file " + shell_word(cluster.security_path() + "/admin.key");
+  invocation.note("try:  printf 'a\\nb\\n' | " + program + " produce hello --create && " + program +
+                  " cat hello");
   if (const auto kafka = cluster.kafka_endpoint(1)) {
     const std::string kcat = cluster.is_secure()
                                  ? "kcat -F " + shell_word(cluster.directory() + "/admin.kcat.conf")
@@ -278,18 +284,23 @@ Result<Exit> up(Invocation& invocation) {
   ASSIGN(const auto description, bringup.wait_registered(brokers));
   const auto selected = select_profile(cluster);
   const double seconds = std::chrono::duration<double>(Clock::now() - begun).count();
-  invocation.note("cluster " + description.cluster.substr(0, 8) + "  " +
-                  std::to_string(brokers.size()) + " brokers ready in " + fixed(seconds, 1) +
-                  " s   data " + cluster.directory() +
-                  (selected.ok() ? "   profile selected" : ""));
+  invocation.note(
+      "cluster " + description.cluster.substr(0, 8) + "  " + std::to_string(brokers.size()) +
+      " brokers ready in " + fixed(seconds, 1) + " s   data " + cluster.directory() +
+      (selected.ok() && invocation.profile == kDefaultProfile ? "   profile selected" : ""));
   if (!selected.ok())
     invocation.note("no profile: " + selected.error().text + "\n  specify the brokers with -s " +
                     cluster.endpoint(1) + " or STRANDLOG_SERVERS");
+  if (selected.ok() && invocation.profile != kDefaultProfile)
+    invocation.note("commands still use the profile " + invocation.profile +
+                    "; for this cluster: strandlog profile use default");
   if (values.origin("server") == Origin::kEnvironment)
     invocation.note("STRANDLOG_SERVERS is set and overrides the profile: commands will use " +
                     values.find("server")->texts.front());
   if (backup) TRY(restore_backup(invocation, admin, *backup));
-  if (!backup) suggest_first_steps(invocation, cluster);
+  const bool is_default = selected.ok() && invocation.profile == kDefaultProfile &&
+                          values.origin("server") != Origin::kEnvironment;
+  if (!backup) suggest_first_steps(invocation, cluster, is_default);
   if (invocation.format_given) invocation.print(status_report(cluster, admin));
   return Exit::kDone;
 }

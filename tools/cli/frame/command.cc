@@ -8,6 +8,7 @@
 #include "base/option_print.h"
 #include "base/option_types.h"
 #include "base/printable.h"
+#include "tools/cli/frame/profile.h"
 #include "tools/cli/frame/spellings.h"
 
 namespace strandlog::tools {
@@ -19,6 +20,14 @@ OptionTable options_table(const Command* command) {
   OptionTable table = global_options();
   if (command != nullptr)
     table.insert(table.end(), command->options.begin(), command->options.end());
+  return table;
+}
+
+/// A profile may name a registry, which most commands do not use.
+OptionTable with_profile_options(OptionTable table) {
+  for (const Option& option : registry_options()) {
+    if (std::ranges::count(table, option.name, &Option::name) == 0) table.push_back(option);
+  }
   return table;
 }
 
@@ -115,14 +124,14 @@ const std::vector<Command>& commands() {
   static const std::vector<Command> kAll = [] {
     std::vector<Command> all;
     for (auto part :
-         {produce_commands(),   consume_commands(), replay_commands(),   topic_commands(),
-          partition_commands(), group_commands(),   offsets_commands(),  queue_commands(),
-          backup_commands(),    archive_commands(), migrate_commands(),  link_commands(),
-          txn_commands(),       broker_commands(),  restore_commands(),  loss_commands(),
-          cluster_commands(),   events_commands(),  security_commands(), user_commands(),
-          acl_commands(),       quota_commands(),   dev_commands(),      log_commands(),
-          top_commands(),       bench_commands(),   explain_commands(),  completion_commands(),
-          help_commands()})
+         {produce_commands(),    consume_commands(), replay_commands(),   topic_commands(),
+          partition_commands(),  group_commands(),   offsets_commands(),  queue_commands(),
+          backup_commands(),     archive_commands(), migrate_commands(),  link_commands(),
+          txn_commands(),        broker_commands(),  restore_commands(),  loss_commands(),
+          cluster_commands(),    events_commands(),  security_commands(), user_commands(),
+          acl_commands(),        quota_commands(),   profile_commands(),  dev_commands(),
+          log_commands(),        top_commands(),     bench_commands(),    explain_commands(),
+          completion_commands(), help_commands()})
       all.insert(all.end(), part.begin(), part.end());
     std::ranges::for_each(all, accept_dry_run);
     return all;
@@ -158,6 +167,13 @@ const OptionTable& global_options() {
        .help = "with a key file: also use brokers that do not encrypt, while a cluster is being "
                "secured",
        .env = "STRANDLOG_ALLOW_PLAINTEXT"},
+      {.name = "profile",
+       .unit = "PROFILE",
+       .help = "use this profile instead of the one that `profile use` has selected",
+       .env = "STRANDLOG_PROFILE"},
+      {.name = "cluster-id",
+       .unit = "ID",
+       .help = "fail if the brokers belong to a cluster with another ID"},
       {.name = "output",
        .flag = 'o',
        .type = OptionType::kChoice,
@@ -186,23 +202,55 @@ const OptionTable& global_options() {
 
 namespace {
 
+/// Puts the chosen profile into `sources`. `given` has the values of the flags and the environment.
+Result<void> add_profile(Invocation& invocation, const OptionValues& given,
+                         OptionSources& sources) {
+  const Profiles profiles(invocation.line.profile_name);
+  ASSIGN(invocation.profile, given.has("profile") ? given.text("profile") : profiles.selected());
+  invocation.profile_origin = given.has("profile")                    ? given.find("profile")->where
+                              : invocation.profile == kDefaultProfile ? "default"
+                                                                      : profiles.selection_path();
+  std::string path = invocation.line.profile_name, text = invocation.line.profile_text;
+  if (invocation.profile != kDefaultProfile) {
+    ASSIGN(path, profiles.path_of(invocation.profile));
+    ASSIGN(text, profiles.read(invocation.profile));
+  }
+  // The profile says which cluster, not what a command does.
+  OptionTable table = with_profile_options(global_options());
+  std::erase_if(table, [](const Option& option) { return option.name == "profile"; });
+  const auto in_file = parse_options(table, {.file_name = path, .file_text = text});
+  if (!in_file.ok()) return usage(in_file.error().text + "\n  fix or delete " + path);
+  // A variable from long ago must not send `--profile staging` to another cluster.
+  for (const Option& option : table) {
+    if (given.origin("profile") == Origin::kFlag && in_file->origin(option.name) == Origin::kFile)
+      sources.environment.erase(option.env);
+  }
+  sources.file_name = path;
+  sources.file_text = text;
+  return {};
+}
+
+/// These must work while the selected profile is missing or invalid.
+bool needs_no_profile(const Command* command) {
+  return command == nullptr || command->path == "help" ||
+         (command->path.starts_with("profile ") && command->path != "profile show");
+}
+
 Result<Invocation> parse_arguments(const Command* command,
                                    const std::vector<std::string>& arguments,
                                    const CommandLine& line) {
   Invocation invocation;
   invocation.command = command;
-  // The profile says which cluster, not what a command does.
-  const auto from_profile = parse_options(
-      global_options(), {.file_name = line.profile_name, .file_text = line.profile_text});
-  if (!from_profile.ok())
-    return usage(from_profile.error().text + "\n  fix or delete " + line.profile_name);
-  auto values = parse_options(options_table(invocation.command),
-                              {.arguments = arguments,
-                               .environment = without_empty(line.environment),
-                               .file_name = line.profile_name,
-                               .file_text = line.profile_text});
+  invocation.line = line;
+  OptionSources sources{.arguments = arguments, .environment = without_empty(line.environment)};
+  auto values = parse_options(options_table(command), sources);
+  if (values.ok()) {
+    const auto added = add_profile(invocation, *values, sources);
+    if (!added.ok() && !needs_no_profile(command)) return added.error();
+    values = parse_options(with_profile_options(options_table(command)), sources);
+  }
   if (!values.ok()) {
-    const std::string of = invocation.command == nullptr ? "" : " " + invocation.command->path;
+    const std::string of = command == nullptr ? "" : " " + command->path;
     return usage(values.error().text + "\n  see: strandlog help" + of);
   }
   invocation.values = std::move(*values);
@@ -210,6 +258,23 @@ Result<Invocation> parse_arguments(const Command* command,
   if (invocation.command != nullptr && !invocation.help)
     TRY(check_positionals(*invocation.command, invocation.positionals));
   return invocation;
+}
+
+// The client stays with the cluster that has responded first.
+Result<void> check_cluster_id(const Invocation& invocation, client::Client& client) {
+  const OptionValue* wanted = invocation.values.find("cluster-id");
+  const bool is_for_other_servers = wanted != nullptr && wanted->origin == Origin::kFile &&
+                                    invocation.values.origin("server") == Origin::kFlag;
+  if (wanted == nullptr || is_for_other_servers) return {};
+  const auto cluster = lift(client.admin().describe_cluster());
+  if (!cluster.ok() && cluster.error().code == Code::kBlank) return {};
+  if (!cluster.ok())
+    return Error{cluster.error().code,
+                 cluster.error().text + "\n  servers tried: " + invocation.servers_text()};
+  if (cluster->cluster == lowercase(wanted->texts.front())) return {};
+  return Error{Code::kWrongIdentity, invocation.servers_text() + " belongs to cluster " +
+                                         cluster->cluster + ", but " + wanted->where + " expects " +
+                                         wanted->texts.front() + "; nothing was done"};
 }
 
 }  // namespace
@@ -240,9 +305,22 @@ std::string Invocation::servers_text() const {
   return text + (value == nullptr ? "" : " (from " + value->where + ")");
 }
 
+Result<std::vector<std::string>> Invocation::broker_addresses() const {
+  std::vector<std::string> addresses = servers;
+  const size_t urls =
+      std::erase_if(addresses, [](const auto& one) { return one.find("://") != one.npos; });
+  if (urls == 0) return addresses;
+  const std::string text =
+      servers_text() +
+      " has a URL; expected the HOST:PORT of a broker's native port, such as 127.0.0.1:7400";
+  if (addresses.empty()) return usage(text);
+  print_warning(text);
+  return addresses;
+}
+
 Result<client::Client> Invocation::connect() const {
   client::ClientConfig config;
-  config.servers = servers;
+  ASSIGN(config.servers, broker_addresses());
   config.request_timeout = config.connect_timeout = timeout();
   if (values.has("key-file")) {
     config.key_file = values.text("key-file");
@@ -258,6 +336,7 @@ Result<client::Client> Invocation::connect() const {
   if (!client.ok())
     return Error{client.error().code, client.error().text + " (from " + origin + ")"};
   if (verbose) note("using servers " + servers_text());
+  TRY(check_cluster_id(*this, *client));
   return client;
 }
 

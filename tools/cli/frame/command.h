@@ -49,6 +49,13 @@ const std::vector<Command>& commands();
 /// Options that every command takes.
 const OptionTable& global_options();
 
+struct CommandLine {
+  std::vector<std::string> arguments = {};
+  std::map<std::string, std::string> environment = {};
+  std::string profile_name = {};  ///< the path of the default profile
+  std::string profile_text = {};
+};
+
 /// One parsed command line. Made by parse_invocation(); lives as long as the command runs.
 struct Invocation {
   const Command* command = nullptr;
@@ -61,6 +68,9 @@ struct Invocation {
   OutputFormat format = OutputFormat::kTable;
   std::vector<std::string> servers;
   Out* out = nullptr;
+  CommandLine line;
+  std::string profile;         ///< its name
+  std::string profile_origin;  ///< what has chosen it
 
   /// The user has asked for the dry run that the command makes anyway without --yes.
   bool asks_for_dry_run() const {
@@ -71,16 +81,11 @@ struct Invocation {
   /// "127.0.0.1:7400 (default)": who was asked and why.
   std::string servers_text() const;
   std::chrono::milliseconds timeout() const { return values.duration("timeout"); }
+  /// The servers, without those that are URLs. kInvalidArgument if none is left.
+  Result<std::vector<std::string>> broker_addresses() const;
   /// A client of the chosen servers; reaching them and each request are bounded by --timeout.
   Result<client::Client> connect() const;
   void print(const Report& report) const { print_report(*out, format, report); }
-};
-
-struct CommandLine {
-  std::vector<std::string> arguments = {};
-  std::map<std::string, std::string> environment = {};
-  std::string profile_name = {};
-  std::string profile_text = {};
 };
 
 /// `command` is null when no word names one: the overview is wanted. kInvalidArgument with the
@@ -134,6 +139,7 @@ Command queue_work_command();
 Command queue_redrive_command();
 Command queue_jobs_command();
 Command queue_purge_command();
+std::vector<Command> profile_commands();
 std::vector<Command> log_commands();
 std::vector<Command> top_commands();
 std::vector<Command> completion_commands();

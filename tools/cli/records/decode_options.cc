@@ -5,6 +5,7 @@
 #include "base/system_env.h"
 #include "store/bucket/web_source.h"
 #include "tools/cli/frame/interrupt.h"
+#include "tools/cli/frame/profile.h"
 #include "wire/decoding/protobuf.h"
 
 namespace strandlog::tools {
@@ -38,28 +39,15 @@ class PatientDownload {
 }  // namespace
 
 OptionTable decode_options() {
-  return {
+  OptionTable table = {
       {.name = "decode",
        .type = OptionType::kBool,
        .help =
            "print Avro, Protobuf and JSON Schema keys and values as JSON, which --key and --grep "
-           "then see. A value that cannot be decoded is printed as base64, and the exit code is 7"},
-      {.name = "schema-registry",
-       .unit = "URL",
-       .help = "the registry for --decode",
-       .env = "STRANDLOG_SCHEMA_REGISTRY_URL"},
-      {.name = "schema-registry-ca",
-       .unit = "FILE",
-       .help = "the authorities to trust for the registry",
-       .env = "STRANDLOG_SCHEMA_REGISTRY_CA_LOCATION"},
-      {.name = "schema-registry-user-info",
-       .unit = "FILE",
-       .help = "a file with USER:PASSWORD for the registry",
-       .env = "STRANDLOG_SCHEMA_REGISTRY_USER_INFO_LOCATION"},
-      {.name = "schema-registry-token",
-       .unit = "FILE",
-       .help = "a file with a bearer token for the registry",
-       .env = "STRANDLOG_SCHEMA_REGISTRY_TOKEN_LOCATION"}};
+           "then see. A value that cannot be decoded is printed as base64, and the exit code is "
+           "7"}};
+  table.insert(table.end(), registry_options().begin(), registry_options().end());
+  return table;
 }
 
 Result<std::unique_ptr<decoding::RecordDecoder>> decoder_of(const OptionValues& values) {
@@ -70,7 +58,8 @@ Result<std::unique_ptr<decoding::RecordDecoder>> decoder_of(const OptionValues& 
     return std::unique_ptr<decoding::RecordDecoder>();
   }
   if (!has_registry)
-    return Error{Code::kInvalidArgument, "--decode requires --schema-registry URL"};
+    return Error{Code::kInvalidArgument,
+                 "--decode requires --schema-registry URL, or a profile with it"};
   const auto text = [&](const char* name) { return values.has(name) ? values.text(name) : ""; };
   const store::WebSource::Settings registry{text("schema-registry"), text("schema-registry-ca"),
                                             text("schema-registry-token"),
