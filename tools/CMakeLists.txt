@@ -24,6 +24,7 @@ strandlog_library(tools
     cli/backup/recovering.cc
     cli/backup/restoring.cc
     cli/backup/state_plan.cc
+    cli/candidates.cc
     cli/completion.cc
     cli/dev/dev.cc
     cli/dev/dev_cluster.cc

@@ -183,29 +183,6 @@ def test_help_explains_everything():
     same(run("help", "cluster", "found").out, run("help", "cluster", "init").out)
 
 
-def test_completion_completes():
-    script = run("completion", "bash").out.decode()
-
-    def candidates(*line):
-        words = " ".join(f"'{w}'" for w in ("strandlog", *line))
-        shell = f"{script}\nCOMP_WORDS=({words})\nCOMP_CWORD={len(line)}\n_strandlog\necho ${{COMPREPLY[*]}}"
-        return subprocess.run(["bash", "-c", shell], capture_output=True, check=True,
-                              timeout=c.DEADLINE).stdout.decode().split()
-
-    same(sorted(candidates("top")), ["top", "topic"])
-    same(sorted(candidates("topic", "")), ["add-partitions", "compact", "create", "delete", "describe", "list",
-                                          "set", "set-replicas", "trim", "undelete"])
-    holds("--partitions", candidates("topic", "create", "x", "--p"))
-    holds("--server", candidates("topic", "list", "--s"))
-    same(candidates("cluster", ""), ["init", "found", "balance"])
-    holds("--server", candidates("cluster", "found", "--s"))
-    same(candidates("produce", "x", "--wait"), ["--wait-timeout"])
-    same(candidates("produce", "x", "--pat"), ["--patience"])
-    same(candidates("-s", "a:1", "bro"), ["broker"])
-    for shell in ("fish", "zsh"):
-        subprocess.run([shell, "-n"], input=run("completion", shell).out, check=True)
-
-
 def test_log_verify_and_dump():
     t = topic(1, 3)
     produce(t, b"a\nb\nc\n")

@@ -1,132 +1,121 @@
-// completion: shell scripts that complete commands and options, made from the command table.
-#include <set>
+// completion: the scripts for each shell, and the candidates in the form that each script reads.
+#include <cctype>
 
-#include "tools/cli/frame/command.h"
+#include "tools/cli/candidates.h"
 
 namespace strandlog::tools {
 namespace {
 
-/// Every command, and once more under its alias if it has one.
-std::vector<Command> commands_and_aliases() {
-  std::vector<Command> all;
-  for (const auto& command : commands()) {
-    all.push_back(command);
-    if (command.alias.empty()) continue;
-    all.push_back(command);
-    all.back().path = command.alias;
-  }
-  return all;
+// Each script falls back to the program on the PATH if its first word is an alias. Exit code 3 asks
+// for file names.
+constexpr const char* kBashScript = R"script(_strandlog() {
+  local program=${COMP_WORDS[0]} found
+  type -P -- "$program" >/dev/null || program=strandlog
+  COMPREPLY=()
+  found=$("$program" __complete bash "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
+  if (($? == 3)); then
+    compopt -o default 2>/dev/null
+  elif [[ -n $found ]]; then
+    mapfile -t COMPREPLY <<<"$found"
+  fi
+  return 0
 }
+complete -F _strandlog strandlog
+)script";
 
-std::string flags_of(const OptionTable& table) {
-  std::string out;
-  for (const auto& option : table) {
-    if (option.hidden) continue;
-    out += (out.empty() ? "--" : " --") + option.name;
-    if (!option.alias.empty()) out += " --" + option.alias;
-    if (option.flag != 0) out += std::string(" -") + option.flag;
-  }
-  return out;
+constexpr const char* kZshScript = R"script(#compdef strandlog
+_strandlog() {
+  local program=${(Q)words[1]} found
+  whence -p -- "$program" >/dev/null || program=strandlog
+  found=$("$program" __complete zsh "${(@)words[2,CURRENT-1]}" "${compstate[quote]}$PREFIX" 2>/dev/null)
+  if (($? == 3)); then
+    compset -P '--*='
+    _files
+  elif [[ -n $found ]]; then
+    local -a candidates=("${(@f)found}")
+    _describe strandlog candidates
+  fi
 }
+if [[ $funcstack[1] == _strandlog ]]; then
+  _strandlog "$@"
+else
+  (($+functions[compdef])) || { autoload -U compinit && compinit; }
+  compdef _strandlog strandlog
+fi
+)script";
 
-std::string first_words() {
-  std::set<std::string> words;
-  for (const auto& command : commands())
-    words.insert(command.path.substr(0, command.path.find(' ')));
-  std::string out;
-  for (const auto& word : words) out += (out.empty() ? "" : " ") + word;
-  return out;
-}
+constexpr const char* kFishScript = R"script(function __strandlog_complete
+    set -l words (commandline -opc)
+    set -l word (commandline -ct)
+    set -l program $words[1]
+    command -q -- $program; or set program strandlog
+    set -e words[1]
+    $program __complete fish (string escape -- $words) "$word" 2>/dev/null
+    if test $status = 3
+        __fish_complete_path "$word"
+    end
+end
+complete -c strandlog -f -a '(__strandlog_complete)'
+)script";
 
-/// Verbs of each noun that has some, in table order.
-std::vector<std::pair<std::string, std::string>> verbs_by_noun() {
-  std::vector<std::pair<std::string, std::string>> out;
-  for (const auto& command : commands_and_aliases()) {
-    const auto space = command.path.find(' ');
-    if (space == std::string::npos) continue;
-    const std::string noun = command.path.substr(0, space);
-    if (out.empty() || out.back().first != noun) out.emplace_back(noun, "");
-    auto& verbs = out.back().second;
-    verbs += (verbs.empty() ? "" : " ") + command.path.substr(space + 1);
-  }
-  return out;
-}
-
-/// Works in bash, and in zsh through its bashcompinit.
-std::string bash_script() {
-  std::string out =
-      "_strandlog() {\n"
-      "  local word=${COMP_WORDS[COMP_CWORD]} path= i candidates\n"
-      "  for ((i = 1; i < COMP_CWORD; i++)); do\n"
-      "    case ${COMP_WORDS[i]} in\n"
-      "      -s|--server|-o|--output|--timeout) ((i++)) ;;\n"
-      "      -*) ;;\n"
-      "      *) path=\"${path:+$path }${COMP_WORDS[i]}\" ;;\n"
-      "    esac\n"
-      "  done\n"
-      "  case $path in\n"
-      "    '') candidates='" +
-      first_words() + "' ;;\n";
-  for (const auto& [noun, verbs] : verbs_by_noun())
-    out += "    '" + noun + "') candidates='" + verbs + "' ;;\n";
-  for (const auto& command : commands_and_aliases())
-    out += "    '" + command.path + "'*) candidates='" + flags_of(command.options) + "' ;;\n";
-  out +=
-      "  esac\n"
-      "  [[ $word == -* ]] && candidates=\"$candidates " +
-      flags_of(global_options()) +
-      "\"\n"
-      "  COMPREPLY=($(compgen -W \"$candidates\" -- \"$word\"))\n"
-      "}\n"
-      "complete -o default -F _strandlog strandlog\n";
-  return out;
-}
-
-std::string shell_quoted(const std::string& text) {
-  std::string out = "'";
-  for (const char c : text) out += c == '\'' ? std::string("\\'") : std::string(1, c);
-  return out + "'";
-}
-
-std::string fish_options(const OptionTable& table, const std::string& condition) {
-  std::string out;
-  for (const auto& option : table) {
-    if (option.hidden) continue;
-    out += "complete -c strandlog" + condition + " -l " + option.name;
-    if (!option.alias.empty()) out += " -l " + option.alias;
-    if (option.flag != 0) out += std::string(" -s ") + option.flag;
-    if (option.type != OptionType::kBool) out += " -r";
-    out += " -d " + shell_quoted(option.help) + "\n";
-  }
-  return out;
-}
-
-std::string fish_script() {
-  std::string out = "complete -c strandlog -f\n" + fish_options(global_options(), "");
-  out += "complete -c strandlog -n __fish_use_subcommand -a " + shell_quoted(first_words()) + "\n";
-  for (const auto& command : commands_and_aliases()) {
-    const auto space = command.path.find(' ');
-    const std::string noun = command.path.substr(0, space);
-    std::string seen = "__fish_seen_subcommand_from " + noun;
-    if (space != std::string::npos) {
-      const std::string verb = command.path.substr(space + 1);
-      out += "complete -c strandlog -n " + shell_quoted(seen) + " -a " + verb + " -d " +
-             shell_quoted(command.summary) + "\n";
-      seen += "; and __fish_seen_subcommand_from " + verb;
+/// As the shell would pass it on. The last quote may be open.
+std::string without_quotes(const std::string& word) {
+  std::string text;
+  char quote = 0;
+  for (size_t i = 0; i < word.size(); ++i) {
+    if (word[i] == '\\' && quote != '\'' && i + 1 < word.size()) {
+      text += word[++i];
+    } else if (quote == 0 ? word[i] == '"' || word[i] == '\'' : word[i] == quote) {
+      quote = quote == 0 ? word[i] : '\0';
+    } else {
+      text += word[i];
     }
-    out += fish_options(command.options, " -n " + shell_quoted(seen));
   }
-  return out;
+  return text;
+}
+
+/// Bash makes a word of each = and : in an argument.
+std::vector<std::string> rejoined(const std::vector<std::string>& words) {
+  std::vector<std::string> arguments;
+  bool continues = false;
+  for (const std::string& word : words) {
+    const bool is_break = !word.empty() && word.find_first_not_of("=:") == std::string::npos;
+    if (arguments.empty() || !(is_break || continues)) arguments.emplace_back();
+    arguments.back() += word;
+    continues = is_break;
+  }
+  return arguments;
+}
+
+std::string with_backslashes(const std::string& text, bool (*needs_one)(unsigned char)) {
+  std::string escaped;
+  for (const char letter : text) {
+    if (needs_one(static_cast<unsigned char>(letter))) escaped += '\\';
+    escaped += letter;
+  }
+  return escaped;
+}
+
+/// Bash inserts it as it is, in place of the part of `typed` after its last = or :.
+std::string bash_line(const std::string& candidate, const std::string& typed) {
+  if (typed.starts_with('"') || typed.starts_with('\''))
+    return candidate.find_first_of("\"'$`\\!") == std::string::npos ? candidate + "\n" : "";
+  const std::string kept = without_quotes(typed.substr(0, typed.find_last_of("=:") + 1));
+  return with_backslashes(candidate.substr(std::min(kept.size(), candidate.size())),
+                          [](unsigned char letter) {
+                            return letter < 128 && std::isalnum(letter) == 0 &&
+                                   std::string_view("._-/=:,+").find(static_cast<char>(letter)) ==
+                                       std::string_view::npos;
+                          }) +
+         "\n";
 }
 
 Result<Exit> completion(Invocation& invocation) {
   const std::string& shell = invocation.positionals[0];
-  std::string script;
-  if (shell == "bash") script = bash_script();
-  if (shell == "zsh")
-    script = "autoload -U +X compinit && compinit\nautoload -U +X bashcompinit && bashcompinit\n" +
-             bash_script();
-  if (shell == "fish") script = fish_script();
+  const std::string script = shell == "bash"   ? kBashScript
+                             : shell == "zsh"  ? kZshScript
+                             : shell == "fish" ? kFishScript
+                                               : "";
   if (script.empty())
     return Error{Code::kInvalidArgument, "no completion for \"" + shell + "\": bash, zsh or fish"};
   invocation.print({.document = {{"shell", shell}, {"script", script}},
@@ -137,9 +126,32 @@ Result<Exit> completion(Invocation& invocation) {
 
 }  // namespace
 
+Exit print_candidates(CommandLine line, Out& out) {
+  if (line.arguments.size() < 3) return Exit::kUsage;
+  const std::string shell = line.arguments[1];
+  line.arguments.erase(line.arguments.begin(), line.arguments.begin() + 2);
+  if (shell == "bash") line.arguments = rejoined(line.arguments);
+  const std::string typed = line.arguments.back();
+  for (std::string& word : line.arguments) word = without_quotes(word);
+  const Candidates candidates = candidates_for(line);
+  for (const auto& [text, description] : candidates.words) {
+    if (shell == "bash") {
+      out.write(bash_line(text, typed));
+      continue;
+    }
+    const auto is_special = [](unsigned char letter) { return letter == ':' || letter == '\\'; };
+    out.write(shell == "zsh" ? with_backslashes(text, is_special) : text);
+    if (!description.empty()) out.write((shell == "zsh" ? ":" : "\t") + description);
+    out.write("\n");
+  }
+  out.flush();
+  return candidates.are_files ? Exit::kNotFound : Exit::kDone;
+}
+
 std::vector<Command> completion_commands() {
   return {{.path = "completion",
-           .summary = "print a completion script for a shell",
+           .summary = "print a shell script that completes commands, options, topics, groups, "
+                      "queues and profiles",
            .positionals = {{.name = "SHELL", .help = "bash, zsh or fish"}},
            .examples = {"source <(strandlog completion bash)"},
            .json = R"({"shell","script"})",

@@ -8,6 +8,7 @@
 
 #include "base/option_print.h"
 #include "base/text_file.h"
+#include "tools/cli/candidates.h"
 #include "tools/cli/frame/command.h"
 #include "tools/cli/frame/interrupt.h"
 
@@ -73,9 +74,12 @@ int main(int argc, char** argv) {
   keep_freed_memory();
   std::setlocale(LC_CTYPE, "");  // --grep matches characters, as grep does
   watch_interrupts();
-  auto invocation = parse_invocation(command_line(argc, argv));
-  if (!invocation.ok()) return leave(invocation.error());
+  const CommandLine line = command_line(argc, argv);
   Out out(STDOUT_FILENO);
+  if (!line.arguments.empty() && line.arguments.front() == kCompleteCommand)
+    return static_cast<int>(print_candidates(line, out));
+  auto invocation = parse_invocation(line);
+  if (!invocation.ok()) return leave(invocation.error());
   invocation->out = &out;
   const auto result = run(*invocation);
   out.flush();

@@ -12,8 +12,7 @@ namespace {
 OptionTable stored_options() {
   OptionTable table;
   for (const Option& option : global_options()) {
-    for (const char* name : {"server", "key-file", "allow-plaintext", "cluster-id", "timeout"})
-      if (option.name == name) table.push_back(option);
+    if (is_connection_option(option.name) && option.name != "profile") table.push_back(option);
   }
   table.insert(table.end(), registry_options().begin(), registry_options().end());
   return table;

@@ -148,6 +148,11 @@ ExitMeanings asking(ExitMeanings meanings) {
   return meanings;
 }
 
+bool is_connection_option(std::string_view name) {
+  return name == "server" || name == "key-file" || name == "allow-plaintext" || name == "profile" ||
+         name == "cluster-id" || name == "timeout";
+}
+
 const OptionTable& global_options() {
   static const OptionTable kGlobal = {
       {.name = "server",

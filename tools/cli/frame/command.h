@@ -48,6 +48,8 @@ struct Command {
 const std::vector<Command>& commands();
 /// Options that every command takes.
 const OptionTable& global_options();
+/// Whether it is one of those that say which cluster, and how to reach it.
+bool is_connection_option(std::string_view name);
 
 struct CommandLine {
   std::vector<std::string> arguments = {};
