@@ -15,6 +15,7 @@ strandlog_library(tools
     cli/admin/profiles.cc
     cli/admin/repairs.cc
     cli/admin/restore.cc
+    cli/admin/settings_text.cc
     cli/admin/top.cc
     cli/admin/topic.cc
     cli/admin/txn.cc

@@ -1,8 +1,10 @@
 // topic: create, list, describe, change, trim and delete topics.
 #include <algorithm>
+#include <set>
 
 #include "base/option_types.h"
 #include "tools/cli/admin/partition.h"
+#include "tools/cli/admin/settings_text.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/time_text.h"
 
@@ -60,24 +62,6 @@ Report topic_report(const client::TopicDescription& topic) {
   return report;
 }
 
-Result<std::map<std::string, std::string>> settings_of(const std::vector<std::string>& texts,
-                                                       const std::string& what) {
-  std::map<std::string, std::string> settings;
-  for (const auto& text : texts) {
-    const auto equals = text.find('=');
-    if (equals == std::string::npos || equals == 0)
-      return Error{Code::kInvalidArgument, what + " is \"" + text + "\", expected KEY=VALUE"};
-    const std::string key = lowercase(trimmed(std::string_view(text).substr(0, equals)));
-    const std::string value(trimmed(std::string_view(text).substr(equals + 1)));
-    // Brokers store plain numbers.
-    const auto number = key.ends_with(".ms")      ? parse_duration_ms(value, "ms")
-                        : key.ends_with(".bytes") ? parse_bytes(value)
-                                                  : std::nullopt;
-    settings[key] = number ? std::to_string(*number) : value;
-  }
-  return settings;
-}
-
 Result<client::TopicSpec> spec_of(const Invocation& invocation) {
   client::TopicSpec spec;
   spec.name = invocation.positionals[0];
@@ -99,15 +83,45 @@ Result<Exit> create(Invocation& invocation) {
   return Exit::kDone;
 }
 
-Result<client::TopicDescription> alter(const Invocation& invocation,
+Result<client::TopicDescription> alter(const Invocation& invocation, client::Admin& admin,
                                        const client::TopicChange& change) {
-  ASSIGN(auto client, invocation.connect());
-  auto admin = client.admin();
   auto topic = lift(admin.alter_topic(change));
   if (!topic.ok() && topic.error().code == Code::kNotFound)
     TRY(find_topic(invocation, admin, change.name));
   if (!topic.ok()) return explained(invocation, topic.error());
   return topic;
+}
+
+Result<client::SettingsPlan> plan_change(const Invocation& invocation, client::Admin& admin,
+                                         const client::TopicChange& change) {
+  auto plans = lift(admin.plan_topic_changes({change}));
+  if (!plans.ok()) return explained_for_settings(invocation, plans.error());
+  client::SettingsPlan& plan = plans->front();
+  if (!plan.refusal) return std::move(plan);
+  if (plan.refusal->code == client::Code::kNotFound)
+    TRY(find_topic(invocation, admin, change.name));
+  return lifted(*plan.refusal);
+}
+
+Result<Exit> show_change(const Invocation& invocation, const client::SettingsPlan& plan) {
+  Json document = {{"topic", plan.topic}, {"dry_run", true}};
+  document.update(plan_json(plan));
+  const std::string loss =
+      plan.loss.is_none() ? "this deletes no record now\n" : loss_text(plan.loss);
+  invocation.print({std::move(document), changes_text(plan) + loss, {plan.topic}});
+  invocation.note("dry run: nothing changed");
+  return Exit::kDone;
+}
+
+// On stderr, because scripts read the settings. A quick reader can still take it back.
+void note_change(const Invocation& invocation, const client::SettingsPlan& plan) {
+  invocation.note(changes_text(plan));
+  if (plan.loss.is_none()) return;
+  std::string undo = "to take it back: strandlog topic set " + plan.topic;
+  for (const auto& [before, after] : plan.changes)
+    undo += before.origin == "topic" ? " " + before.name + "=" + before.value
+                                     : " --unset " + before.name;
+  print_warning(loss_text(plan.loss) + undo);
 }
 
 Result<Exit> set_settings(Invocation& invocation) {
@@ -117,7 +131,13 @@ Result<Exit> set_settings(Invocation& invocation) {
   change.unset = invocation.values.list("unset");
   if (change.set.empty() && change.unset.empty())
     return Error{Code::kInvalidArgument, "nothing to set: give KEY=VALUE… or --unset KEY"};
-  ASSIGN(const auto topic, alter(invocation, change));
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  const auto plan = plan_change(invocation, admin, change);
+  if (invocation.values.flag("dry-run"))
+    return plan.ok() ? show_change(invocation, *plan) : plan.error();
+  ASSIGN(const auto topic, alter(invocation, admin, change));
+  if (plan.ok()) note_change(invocation, *plan);
   Report report{.document = {{"topic", topic.name}, {"settings", topic.settings}}};
   report.table = "TOPIC " + topic.name + "\n" + settings_text(topic);
   report.names = {topic.name};
@@ -130,7 +150,9 @@ Result<Exit> add_partitions(Invocation& invocation) {
   if (!invocation.values.has("partitions"))
     return Error{Code::kInvalidArgument, "-p TOTAL is missing: the new total number of partitions"};
   change.partitions = static_cast<uint32_t>(invocation.values.integer("partitions"));
-  ASSIGN(const auto topic, alter(invocation, change));
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  ASSIGN(const auto topic, alter(invocation, admin, change));
   auto report = topic_report(topic);
   report.table = topic.name + " has " + std::to_string(topic.partitions.size()) + " partitions" +
                  partitions_text(topic) + "\n";
@@ -192,25 +214,11 @@ Result<Exit> trim(Invocation& invocation) {
   return Exit::kUsage;
 }
 
-Result<Exit> list_topics(Invocation& invocation) {
-  ASSIGN(auto client, invocation.connect());
-  auto topics = lift(client.admin().list_topics());
-  if (!topics.ok()) return explained(invocation, topics.error());
-  Report report{.document = Json::array()};
-  Table table({"TOPIC", "PARTITIONS", "REPLICAS", "LEADERLESS"});
-  for (const auto& topic : *topics) {
-    report.document.push_back({{"topic", topic.name},
-                               {"id", topic.id},
-                               {"partitions", topic.partitions},
-                               {"replicas", topic.replication},
-                               {"leaderless", topic.leaderless}});
-    report.names.push_back(topic.name);
-    table.add({topic.name, std::to_string(topic.partitions), std::to_string(topic.replication),
-               std::to_string(topic.leaderless)});
-  }
-  report.table = table.text();
-  invocation.print(report);
-  return Exit::kDone;
+bool is_rarely_needed(const client::TopicSetting& setting) {
+  static const std::set<std::string> kCommon = {"cleanup.policy", "max.message.bytes",
+                                                "min.insync.replicas", "retention.bytes",
+                                                "retention.ms"};
+  return setting.origin == "default" && !kCommon.contains(setting.name);
 }
 
 Result<Exit> describe_topic(Invocation& invocation) {
@@ -221,7 +229,16 @@ Result<Exit> describe_topic(Invocation& invocation) {
   if (!topic.ok() && topic.error().code == Code::kNotFound)
     TRY(find_topic(invocation, admin, name));
   if (!topic.ok()) return explained(invocation, topic.error());
-  invocation.print(topic_report(*topic));
+  Report report = topic_report(*topic);
+  // An older broker cannot tell, and a user may lack the permission.
+  if (auto settings = admin.describe_settings(name); settings.ok()) {
+    report.document["effective_settings"] = settings_json(*settings);
+    if (!invocation.values.flag("all-settings")) std::erase_if(*settings, is_rarely_needed);
+    report.table += "\n" + settings_table(*settings);
+  } else if (invocation.values.flag("all-settings")) {
+    return explained_for_settings(invocation, lifted(settings.error()));
+  }
+  invocation.print(report);
   return Exit::kDone;
 }
 
@@ -291,10 +308,15 @@ std::vector<Command> topic_commands() {
        .exits = asking({}),
        .handler = list_topics},
       {.path = "topic describe",
-       .summary = "show leader, replicas and offsets of every partition",
+       .summary = "show leader, replicas and offsets of every partition, and the settings in "
+                  "effect with their origins",
+       .options = {{.name = "all-settings",
+                    .type = OptionType::kBool,
+                    .help = "also show the rarely needed settings that have their defaults"}},
        .positionals = {name},
        .examples = {"strandlog topic describe orders -o json"},
-       .json = described,
+       .json = described + R"(, and "effective_settings":[{"name","value",)"
+                           R"("origin":"topic|broker|cluster|file|default","has_effect"}])",
        .exits = asking({{Exit::kNotFound, "no such topic"}}),
        .handler = describe_topic},
       {.path = "topic set",
@@ -303,7 +325,11 @@ std::vector<Command> topic_commands() {
                     .type = OptionType::kRepeated,
                     .unit = "KEY",
                     .help =
-                        "revert this setting to the brokers' configured value; may be repeated"}},
+                        "revert this setting to the brokers' configured value; may be repeated"},
+                   {.name = "dry-run",
+                    .type = OptionType::kBool,
+                    .help = "change nothing: show the old and new values, and estimate what would "
+                            "be deleted"}},
        .positionals = {name,
                        {.name = "KEY=VALUE",
                         .help =
@@ -312,9 +338,14 @@ std::vector<Command> topic_commands() {
                             "settings of compaction, which docs/reference/topic-configs.md lists",
                         .required = false,
                         .repeated = true}},
-       .examples = {"strandlog topic set orders retention.ms=86400000",
+       .examples = {"strandlog topic set orders retention.ms=1d --dry-run",
+                    "strandlog topic set orders retention.ms=1d",
                     "strandlog topic set orders --unset retention.ms"},
-       .json = R"({"topic":"orders","settings":{"retention.ms":"86400000",…}})",
+       .json =
+           R"({"topic":"orders","settings":{"retention.ms":"86400000",…}}, with --dry-run )"
+           R"({"topic","dry_run","changes":[{"name","value","origin","new_value","new_origin"}],)"
+           R"("loss":{"records","bytes","unknown_partitions","starts_compaction","ends_tiering",)"
+           R"("waits_for_jobs","may_delete_jobs"}})",
        .exits = asking({{Exit::kNotFound, "no such topic"}}),
        .handler = set_settings},
       {.path = "topic add-partitions",
