@@ -142,6 +142,7 @@ Command queue_redrive_command();
 Command queue_jobs_command();
 Command queue_purge_command();
 std::vector<Command> profile_commands();
+std::vector<Command> cluster_config_commands();
 std::vector<Command> log_commands();
 std::vector<Command> top_commands();
 std::vector<Command> completion_commands();
