@@ -64,7 +64,6 @@ Report topic_report(const client::TopicDescription& topic) {
 
 Result<client::TopicSpec> spec_of(const Invocation& invocation) {
   client::TopicSpec spec;
-  spec.name = invocation.positionals[0];
   spec.partitions = static_cast<uint32_t>(invocation.values.integer("partitions"));
   if (invocation.values.has("replicas"))
     spec.replication = static_cast<uint32_t>(invocation.values.integer("replicas"));
@@ -72,15 +71,51 @@ Result<client::TopicSpec> spec_of(const Invocation& invocation) {
   return spec;
 }
 
-Result<Exit> create(Invocation& invocation) {
-  ASSIGN(const auto spec, spec_of(invocation));
-  ASSIGN(auto client, invocation.connect());
-  auto topic = lift(client.admin().create_topic(spec));
+Result<Report> create_one(const Invocation& invocation, client::Admin& admin,
+                          const client::TopicSpec& spec) {
+  auto topic = lift(admin.create_topic(spec));
+  const bool exists = !topic.ok() && topic.error().code == Code::kConflict &&
+                      invocation.values.flag("if-not-exists");
+  if (exists) {
+    auto found = lift(admin.describe_topic(spec.name));
+    if (found.ok() || found.error().code != Code::kNotFound) topic = std::move(found);
+  }
   if (!topic.ok()) return explained(invocation, topic.error());
   auto report = topic_report(*topic);
-  report.table = "created " + topic->name + partitions_text(*topic) + "\n";
-  invocation.print(report);
-  return Exit::kDone;
+  report.document["created"] = !exists;
+  report.table = exists ? topic->name + " exists already\n"
+                        : "created " + topic->name + partitions_text(*topic) + "\n";
+  return report;
+}
+
+Result<Exit> create(Invocation& invocation) {
+  ASSIGN(auto spec, spec_of(invocation));
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  const std::vector<std::string>& names = invocation.positionals;
+  Report all{.document = Json::array()};
+  std::optional<Error> failure;
+  for (const std::string& name : names) {
+    spec.name = name;
+    auto report = create_one(invocation, admin, spec);
+    if (!report.ok() && names.size() == 1) return report.error();
+    if (!report.ok()) {
+      print_error(failure.emplace(report.error()), printable(name) + ": ");
+      if (exit_of(report.error().code) == Exit::kUnreachable) break;
+      continue;
+    }
+    all.document.push_back(std::move(report->document));
+    all.table += report->table;
+    all.names.push_back(name);
+  }
+  if (names.size() == 1) all.document = Json(all.document[0]);
+  invocation.print(all);
+  if (invocation.format == OutputFormat::kTable && all.table.find("  p0 ") != std::string::npos) {
+    invocation.out->flush();
+    invocation.note("each pN is a partition, followed by its brokers; * marks the leader");
+  }
+  if (!failure) return Exit::kDone;
+  return all.names.empty() ? exit_of(failure->code) : Exit::kPartial;
 }
 
 Result<client::TopicDescription> alter(const Invocation& invocation, client::Admin& admin,
@@ -277,7 +312,7 @@ std::vector<Command> topic_commands() {
       R"("bytes","remote_bytes","local_start"}]})";
   return {
       {.path = "topic create",
-       .summary = "create a topic and wait until every partition has a leader",
+       .summary = "create topics and wait until every partition has a leader",
        .options = {{.name = "partitions",
                     .flag = 'p',
                     .type = OptionType::kInteger,
@@ -295,11 +330,16 @@ std::vector<Command> topic_commands() {
                     .flag = 'c',
                     .type = OptionType::kRepeated,
                     .unit = "KEY=VALUE",
-                    .help = "a setting of the topic; may be repeated"}},
-       .positionals = {name},
-       .examples = {"strandlog topic create orders -p 6 -r 3"},
-       .json = described,
-       .exits = asking({{Exit::kConflict, "the topic exists already"}}),
+                    .help = "a setting of the topic; may be repeated"},
+                   {.name = "if-not-exists",
+                    .type = OptionType::kBool,
+                    .help = "leave an existing topic as it is, and succeed"}},
+       .positionals = {{.name = name.name, .help = name.help, .repeated = true}},
+       .examples = {"strandlog topic create orders -p 6 -r 3",
+                    "strandlog topic create orders refunds -c retention.ms=30d --if-not-exists"},
+       .json = described + R"(, and "created"; an array of these for several topics)",
+       .exits = asking({{Exit::kConflict, "the topic exists already"},
+                        {Exit::kPartial, "only some of the topics were created"}}),
        .handler = create},
       {.path = "topic list",
        .summary = "list the topics",
