@@ -19,6 +19,7 @@ strandlog_library(tools
     cli/admin/settings_text.cc
     cli/admin/top.cc
     cli/admin/topic.cc
+    cli/admin/topic_list.cc
     cli/admin/txn.cc
     cli/backup/archives.cc
     cli/backup/backup.cc

@@ -9,32 +9,29 @@
 namespace strandlog::tools {
 namespace {
 
-/// "alive", or "unreachable, leaving".
-std::string state_text(const client::BrokerDescription& broker) {
-  std::string state = broker.alive ? "alive" : "unreachable";
-  if (broker.is_retired && broker.wanted == "active") state += ", retired";
-  return broker.wanted == "active" ? state : state + ", " + broker.wanted;
-}
-
 Result<Exit> list_brokers(Invocation& invocation) {
   ASSIGN(auto client, invocation.connect());
-  const auto cluster = lift(client.admin().describe_cluster());
+  auto admin = client.admin();
+  const auto cluster = lift(admin.describe_cluster());
   if (!cluster.ok()) return explained(invocation, cluster.error(), "broker list");
   Report report{.document = Json::array()};
   Table table({"BROKER", "ADDRESS", "STATE", "LEADERS", "REPLICAS", "VERSION", "LEVEL",
-               "CLUSTER-LEVEL", "RACK"});
+               "CLUSTER-LEVEL", "RACK", "FREE"});
   for (const auto& broker : cluster->brokers) {
     report.document.push_back(broker_json(broker));
     report.document.back()["cluster_feature_level"] = cluster->feature_level;
+    std::optional<uint64_t> free;
+    if (invocation.format != OutputFormat::kNames) free = free_bytes(admin, broker);
+    report.document.back()["free_bytes"] = free ? Json(*free) : Json();
     std::string level = std::to_string(broker.supported_feature_level);
     if (broker.allowed_feature_level < broker.supported_feature_level) {
       level += " (held at " + std::to_string(broker.allowed_feature_level) + ")";
     }
     report.names.push_back(std::to_string(broker.broker));
-    table.add({std::to_string(broker.broker), broker.address, state_text(broker),
+    table.add({std::to_string(broker.broker), broker.address, broker_state_text(broker),
                std::to_string(broker.leaders), std::to_string(broker.replicas), broker.version,
                level, std::to_string(cluster->feature_level),
-               broker.rack.empty() ? "-" : broker.rack});
+               broker.rack.empty() ? "-" : broker.rack, free ? human_bytes(*free) : "-"});
   }
   report.table = table.text();
   invocation.print(report);
@@ -65,7 +62,7 @@ Result<Exit> describe_broker(Invocation& invocation) {
   document["hosts"] = std::move(replicas);
   invocation.print({.document = std::move(document),
                     .table = "BROKER " + std::to_string(number) + "  " + broker.address + "  " +
-                             state_text(broker) + "  store ID " + broker.store + "\n" +
+                             broker_state_text(broker) + "  store ID " + broker.store + "\n" +
                              table.text(),
                     .names = {std::to_string(number)}});
   return Exit::kDone;
@@ -140,6 +137,21 @@ Result<Exit> remove_broker(Invocation& invocation) {
 
 }  // namespace
 
+std::string broker_state_text(const client::BrokerDescription& broker) {
+  std::string state = broker.alive ? "alive" : "unreachable";
+  if (broker.is_retired && broker.wanted == "active") state += ", retired";
+  return broker.wanted == "active" ? state : state + ", " + broker.wanted;
+}
+
+std::optional<uint64_t> free_bytes(client::Admin& admin, const client::BrokerDescription& broker) {
+  if (!broker.alive) return std::nullopt;
+  const auto status = admin.broker_status(broker.address, std::chrono::seconds(1));
+  if (!status.ok() || status->broker != broker.broker ||
+      !status->counters.contains("disk_free_bytes"))
+    return std::nullopt;
+  return status->counters.at("disk_free_bytes");
+}
+
 Json broker_json(const client::BrokerDescription& broker) {
   return {{"broker", broker.broker},
           {"address", broker.address},
@@ -171,7 +183,7 @@ std::vector<Command> broker_commands() {
        .summary = "list the brokers of the cluster",
        .examples = {"strandlog broker list -o json"},
        .json = R"([{"broker","address","store","alive","wanted":"active|draining|leaving",)"
-               R"("leaders","replicas","rack","retired"},…])",
+               R"("leaders","replicas","rack","retired","free_bytes"|null},…])",
        .exits = asking({}),
        .handler = list_brokers},
       {.path = "broker describe",

@@ -249,7 +249,7 @@ Result<Exit> trim(Invocation& invocation) {
   return Exit::kUsage;
 }
 
-bool is_rarely_needed(const client::TopicSetting& setting) {
+bool is_rarely_needed(const client::Setting& setting) {
   static const std::set<std::string> kCommon = {"cleanup.policy", "max.message.bytes",
                                                 "min.insync.replicas", "retention.bytes",
                                                 "retention.ms"};
@@ -341,12 +341,7 @@ std::vector<Command> topic_commands() {
        .exits = asking({{Exit::kConflict, "the topic exists already"},
                         {Exit::kPartial, "only some of the topics were created"}}),
        .handler = create},
-      {.path = "topic list",
-       .summary = "list the topics",
-       .examples = {"strandlog topic list", "strandlog topic list -o names"},
-       .json = R"([{"topic","id","partitions","replicas","leaderless"},…])",
-       .exits = asking({}),
-       .handler = list_topics},
+      topic_list_command(),
       {.path = "topic describe",
        .summary = "show leader, replicas and offsets of every partition, and the settings in "
                   "effect with their origins",

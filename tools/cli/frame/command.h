@@ -128,6 +128,7 @@ std::vector<Command> quota_commands();
 std::vector<Command> bench_commands();
 Command bench_latency_command();
 Command balance_command();
+Command topic_list_command();
 Command set_replicas_command();
 Command compact_command();
 std::vector<Command> txn_commands();
