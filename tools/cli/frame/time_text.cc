@@ -103,6 +103,16 @@ std::string rfc3339(int64_t milliseconds) {
   return std::string(text.data()) + fraction.data();
 }
 
+std::string age_text(int64_t ms) {
+  const int64_t seconds = ms / 1000, minutes = seconds / 60, hours = minutes / 60;
+  const auto pair = [](int64_t large, char unit, int64_t small, char small_unit) {
+    return std::to_string(large) + unit + (small > 0 ? std::to_string(small) + small_unit : "");
+  };
+  if (hours >= 24) return pair(hours / 24, 'd', hours % 24, 'h');
+  if (hours > 0) return pair(hours, 'h', minutes % 60, 'm');
+  return minutes > 0 ? pair(minutes, 'm', seconds % 60, 's') : std::to_string(seconds) + "s";
+}
+
 int64_t wall_now_ms() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(
              std::chrono::system_clock::now().time_since_epoch())
