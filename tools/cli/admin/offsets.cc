@@ -1,4 +1,5 @@
 // offsets: how far a group of consumers has come, read, moved, kept and put back.
+#include <algorithm>
 #include <sstream>
 
 #include "base/option_types.h"
@@ -16,19 +17,23 @@ Json offset_json(const TopicPartition& where, int64_t offset) {
   return {{"topic", where.topic}, {"partition", where.partition}, {"offset", offset}};
 }
 
-Result<Exit> get(Invocation& invocation) {
-  ASSIGN(auto client, invocation.connect());
-  const auto group = lift(client.admin().describe_group(invocation.positionals[0]));
-  if (!group.ok()) return explained(invocation, group.error(), "group list");
+Report offsets_report(const Offsets& offsets) {
   Report report{.document = Json::array()};
   Table table({"PARTITION", "OFFSET"});
-  for (const auto& [where, offset] : group->offsets) {
+  for (const auto& [where, offset] : offsets) {
     report.document.push_back(offset_json(where, offset));
     report.names.push_back(name_of(where));
     table.add({name_of(where), std::to_string(offset)});
   }
   report.table = table.text();
-  invocation.print(report);
+  return report;
+}
+
+Result<Exit> get(Invocation& invocation) {
+  ASSIGN(auto client, invocation.connect());
+  const auto group = lift(client.admin().describe_group(invocation.positionals[0]));
+  if (!group.ok()) return explained(invocation, group.error(), "group list");
+  invocation.print(offsets_report(group->offsets));
   return Exit::kDone;
 }
 
@@ -74,19 +79,105 @@ Result<Exit> change(Invocation& invocation, client::Admin& admin, const Offsets&
   return Exit::kUsage;
 }
 
-Result<Exit> set_offsets(Invocation& invocation) {
-  if (!invocation.values.has("to"))
+/// The committed offsets in the chosen partitions, or in all with --all-topics.
+Result<Offsets> committed_offsets(const Invocation& invocation, client::Admin& admin) {
+  auto group = lift(admin.describe_group(invocation.positionals[0]));
+  if (!group.ok()) return explained(invocation, group.error(), "group list");
+  Offsets offsets = group->offsets;
+  if (!invocation.values.flag("all-topics")) {
+    ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[1]));
+    ASSIGN(const auto chosen, chosen_partitions(invocation, topic));
+    offsets.clear();
+    for (const TopicPartition& where : chosen) offsets.insert(group->offsets.extract(where));
+    if (!offsets.empty() && offsets.size() < chosen.size())
+      invocation.note("left out: " + counted(chosen.size() - offsets.size(), "partition") +
+                      " without a committed offset");
+  }
+  if (!offsets.empty()) return offsets;
+  return Error{Code::kNotFound,
+               "the group has no committed offset there\n  see: strandlog offsets get " +
+                   printable(invocation.positionals[0])};
+}
+
+std::vector<TopicPartition> partitions_in(const Offsets& offsets) {
+  std::vector<TopicPartition> partitions;
+  for (const auto& [where, offset] : offsets) partitions.push_back(where);
+  return partitions;
+}
+
+Result<void> check_topic_choice(const Invocation& invocation) {
+  const bool has_topic = invocation.positionals.size() > 1;
+  if (!invocation.values.flag("all-topics")) {
+    if (has_topic) return {};
     return Error{Code::kInvalidArgument,
-                 "--to POS is missing: the position from which the group should resume"};
-  ASSIGN(const auto position, parse_position(invocation.values.text("to"), wall_now_ms()));
+                 invocation.command->path + " needs TOPIC or --all-topics\n  see: strandlog help " +
+                     invocation.command->path};
+  }
+  if (!has_topic && !invocation.values.has("partition")) return {};
+  return Error{Code::kInvalidArgument, "--all-topics cannot be used with a TOPIC or -p"};
+}
+
+Result<Exit> shift_offsets(Invocation& invocation) {
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
-  ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[1]));
-  ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
+  ASSIGN(Offsets offsets, committed_offsets(invocation, admin));
+  ASSIGN(const auto ends, log_ends(client, partitions_in(offsets)));
+  size_t limited = 0;
+  for (auto& [where, offset] : offsets) {
+    const auto [start, end] = ends.at(where);
+    const int64_t by = invocation.values.integer("shift-by");
+    const int64_t allowed = std::clamp(by, start - offset, std::max(start, end) - offset);
+    limited += allowed != by ? 1 : 0;
+    offset += allowed;
+  }
+  if (limited > 0)
+    invocation.note("the shift stops at the start or end of " + counted(limited, "partition"));
+  return change(invocation, admin, offsets);
+}
+
+Result<Exit> set_offsets(Invocation& invocation) {
+  const OptionValues& values = invocation.values;
+  TRY(check_topic_choice(invocation));
+  if (values.has("shift-by") && values.has("to"))
+    return Error{Code::kInvalidArgument, "--shift-by cannot be used with --to"};
+  if (values.has("shift-by")) return shift_offsets(invocation);
+  if (!values.has("to"))
+    return Error{Code::kInvalidArgument,
+                 "--to POS is missing: the position from which the group should resume"};
+  ASSIGN(const auto position, parse_position(values.text("to"), wall_now_ms()));
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  std::vector<TopicPartition> partitions;
+  if (values.flag("all-topics")) {
+    ASSIGN(const Offsets committed, committed_offsets(invocation, admin));
+    partitions = partitions_in(committed);
+  } else {
+    ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[1]));
+    ASSIGN(partitions, chosen_partitions(invocation, topic));
+  }
   ASSIGN(const auto ends, log_ends(client, partitions));
   const auto offsets = offsets_inside(invocation, client, "--to", position, ends);
   if (!offsets.ok()) return explained(invocation, offsets.error());
+  if (position.kind == PositionText::Kind::kAfterStart && !values.flag("yes"))
+    invocation.note(
+        "+N counts from the start of each partition; to skip N records, use --shift-by N");
   return change(invocation, admin, *offsets);
+}
+
+Result<Exit> delete_offsets(Invocation& invocation) {
+  TRY(check_topic_choice(invocation));
+  ASSIGN(auto client, invocation.connect());
+  auto admin = client.admin();
+  ASSIGN(const Offsets offsets, committed_offsets(invocation, admin));
+  const bool dry_run = !invocation.values.flag("yes");
+  if (!dry_run) {
+    const auto done = lift(admin.delete_offsets(invocation.positionals[0], partitions_in(offsets)));
+    if (!done.ok()) return explained(invocation, done.error(), "group list");
+  }
+  invocation.print(offsets_report(offsets));
+  if (!dry_run) return Exit::kDone;
+  invocation.note("dry run: nothing changed; add --yes to delete these offsets");
+  return Exit::kUsage;
 }
 
 struct OffsetsFile {
@@ -148,9 +239,7 @@ Result<Exit> restore(Invocation& invocation) {
   ASSIGN(const auto file, read_offsets(input));
   const Offsets& offsets = file.offsets;
   ASSIGN(auto client, invocation.connect());
-  std::vector<TopicPartition> partitions;
-  for (const auto& [where, offset] : offsets) partitions.push_back(where);
-  const auto ends = log_ends(client, partitions);
+  const auto ends = log_ends(client, partitions_in(offsets));
   if (!ends.ok()) return explained(invocation, with_line(ends.error(), client, file));
   for (const auto& [where, offset] : offsets) {
     if (offset <= ends->at(where).end) continue;
@@ -174,7 +263,16 @@ ExitMeanings changing_exits() {
 
 std::vector<Command> offsets_commands() {
   const Positional group{.name = "GROUP", .help = "the consumer group's group.id"};
-  const Positional topic{.name = "TOPIC", .help = "the topic whose offsets to set"};
+  const Positional topic{.name = "TOPIC",
+                         .help = "the topic of the offsets, unless --all-topics is given",
+                         .required = false};
+  const Option all_topics{.name = "all-topics",
+                          .type = OptionType::kBool,
+                          .help = "every partition in which the group has a committed offset"};
+  const Option partition{.name = "partition",
+                         .flag = 'p',
+                         .type = OptionType::kList,
+                         .help = "only these partitions, comma-separated"};
   const Option yes{.name = "yes",
                    .type = OptionType::kBool,
                    .help = "overwrite the committed offsets; without this, only show the change"};
@@ -189,22 +287,40 @@ std::vector<Command> offsets_commands() {
       {.path = "offsets set",
        .summary = "reset the committed offsets of a consumer group that has no active members; a "
                   "dry run unless --yes is given",
-       .options = {{.name = "to",
-                    .unit = "POS",
-                    .help = "the new position: start, end, N, +N, -N, @TIME, record-time:TIME or "
-                            "group:NAME, as for "
-                            "consume --from"},
-                   {.name = "partition",
-                    .flag = 'p',
-                    .type = OptionType::kList,
-                    .help = "only these partitions, comma-separated"},
-                   yes},
+       .options =
+           {{.name = "to",
+             .unit = "POS",
+             .help = "the new position: start, end, N (an offset), +N (after the start, not after "
+                     "the committed offset), -N (before the end), @TIME, record-time:TIME or "
+                     "group:NAME, as for consume --from"},
+            partition,
+            yes,
+            {.name = "shift-by",
+             .type = OptionType::kInteger,
+             .unit = "N",
+             .help =
+                 "instead of --to: add this to each committed offset; a negative number goes back"},
+            all_topics},
        .positionals = {group, topic},
        .examples = {"strandlog offsets set billing orders --to @-1h",
-                    "strandlog offsets set billing orders --to start --yes"},
+                    "strandlog offsets set billing orders -p 3 --shift-by 1 --yes",
+                    "strandlog offsets set billing --all-topics --to start --yes"},
        .json = kChanged,
        .exits = changing_exits(),
        .handler = set_offsets},
+      {.path = "offsets delete",
+       .summary = "delete a consumer group's committed offsets in a topic that no member reads; a "
+                  "dry run unless --yes is given",
+       .options = {partition,
+                   all_topics,
+                   {.name = "yes",
+                    .type = OptionType::kBool,
+                    .help = "delete the offsets; without this, only show them"}},
+       .positionals = {group, topic},
+       .examples = {"strandlog offsets delete billing old-orders --yes"},
+       .json = kChanged,
+       .exits = changing_exits(),
+       .handler = delete_offsets},
       {.path = "offsets export",
        .summary =
            "print a consumer group's committed offsets in the format that offsets import reads",
