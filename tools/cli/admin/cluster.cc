@@ -1,4 +1,6 @@
 // cluster, status, health: the cluster as a whole.
+#include "tools/cli/admin/cluster.h"
+
 #include <chrono>
 #include <thread>
 
@@ -248,18 +250,27 @@ bool any_answers(const Invocation& invocation, client::Admin& admin) {
 }
 
 Result<Exit> health(Invocation& invocation) {
+  constexpr std::chrono::milliseconds kBetweenLooks{500};
   std::optional<int32_t> if_stop;
   if (invocation.values.has("if-stop")) {
     if_stop = static_cast<int32_t>(invocation.values.integer("if-stop"));
   }
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
-  auto measured = measure_with_care(admin, if_stop);
-  if (!measured.ok()) {
-    if (exit_of(measured.error().code) != Exit::kUnreachable || !any_answers(invocation, admin))
-      return explained(invocation, measured.error());
-    measured = unavailable(measured.error().text);
+  const auto deadline =
+      std::chrono::steady_clock::now() + invocation.values.duration("wait-timeout");
+  auto measured = measure_health(invocation, admin, if_stop);
+  for (std::string said;
+       invocation.values.flag("wait") && std::chrono::steady_clock::now() < deadline;
+       measured = measure_health(invocation, admin, if_stop)) {
+    if (measured.ok() ? measured->exit == Exit::kDone
+                      : exit_of(measured.error().code) != Exit::kUnreachable)
+      break;
+    const std::string why = measured.ok() ? measured->reasons.at(0) : "no broker is reachable";
+    if (std::exchange(said, why) != why) invocation.note("waiting: " + why);
+    std::this_thread::sleep_for(kBetweenLooks);
   }
+  if (!measured.ok()) return measured.error();
   std::string text = measured->state() + "\n";
   for (const auto& reason : measured->reasons) text += "  " + printable(reason) + "\n";
   invocation.print({.document = measured->document, .table = text, .names = {measured->state()}});
@@ -267,6 +278,15 @@ Result<Exit> health(Invocation& invocation) {
 }
 
 }  // namespace
+
+Result<Health> measure_health(const Invocation& invocation, client::Admin& admin,
+                              std::optional<int32_t> if_stop) {
+  auto measured = measure_with_care(admin, if_stop);
+  if (measured.ok()) return measured;
+  if (exit_of(measured.error().code) != Exit::kUnreachable || !any_answers(invocation, admin))
+    return explained(invocation, measured.error());
+  return unavailable(measured.error().text);
+}
 
 std::vector<Command> cluster_commands() {
   return {
@@ -303,9 +323,20 @@ std::vector<Command> cluster_commands() {
                     .min = 1,
                     .max = 999999999,
                     .help = "also report degraded if stopping this broker would leave partitions "
-                            "without a majority, and list them"}},
+                            "without a majority, and list them"},
+                   {.name = "wait",
+                    .type = OptionType::kBool,
+                    .help = "repeat the check until the cluster is healthy"},
+                   {.name = "wait-timeout",
+                    .type = OptionType::kDuration,
+                    .unit = "s",
+                    .fallback = "10m",
+                    .min = 1,
+                    .max = 86400000,
+                    .help = "with --wait: report the last result after this long"}},
        .examples = {"strandlog health || echo not healthy",
-                    "strandlog health --if-stop 3 && strandlog dev stop 3"},
+                    "strandlog health --if-stop 3 && strandlog dev stop 3",
+                    "strandlog health --wait --wait-timeout 2m"},
        .json =
            R"({"state":"healthy|degraded|unavailable","cluster","brokers","brokers_alive",)"
            R"("disk_full":[broker,…],"partitions","leaderless","under_replicated","catalog_leader",)"

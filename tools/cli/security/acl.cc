@@ -121,8 +121,21 @@ Result<Exit> acl_list(Invocation& invocation) {
   const std::string user = invocation.positionals.empty()
                                ? ""
                                : security::without_principal_type(invocation.positionals[0]);
-  const auto acls = lift(client.admin().list_acls(user));
+  auto acls = lift(client.admin().list_acls(user));
   if (!acls.ok()) return explained(invocation, acls.error());
+  const OptionValues& values = invocation.values;
+  const auto applies_to = [&](const client::Acl& acl, AclResource resource, const char* option) {
+    if (acl.resource != resource || !values.has(option)) return false;
+    const std::string& name = values.text(option);
+    return acl.is_prefix ? name.starts_with(acl.name)
+                         : acl.name == name || acl.name == security::kWildcard;
+  };
+  if (values.has("topic") || values.has("group")) {
+    std::erase_if(*acls, [&](const client::Acl& acl) {
+      return !applies_to(acl, AclResource::kTopic, "topic") &&
+             !applies_to(acl, AclResource::kGroup, "group");
+    });
+  }
   invocation.print(acls_report(*acls));
   return Exit::kDone;
 }
@@ -180,10 +193,14 @@ std::vector<Command> acl_commands() {
        .handler = acl_delete},
       {.path = "acl list",
        .summary = "list the ACLs",
+       .options = {{.name = "topic",
+                    .unit = "TOPIC",
+                    .help = "only those that apply to this topic, also by a prefix or *"},
+                   {.name = "group", .unit = "GROUP", .help = "the same for a consumer group"}},
        .positionals = {{.name = "USER",
                         .help = "only those that name this user",
                         .required = false}},
-       .examples = {"strandlog acl list alice"},
+       .examples = {"strandlog acl list alice", "strandlog acl list --topic orders"},
        .json = json,
        .exits = asking({}),
        .handler = acl_list},
