@@ -4,6 +4,7 @@ strandlog_library(tools
     cli/admin/broker.cc
     cli/admin/cluster.cc
     cli/admin/cluster_config.cc
+    cli/admin/cluster_info.cc
     cli/admin/compact.cc
     cli/admin/events.cc
     cli/admin/group.cc

@@ -301,6 +301,7 @@ std::vector<Command> cluster_commands() {
                         {Exit::kConflict, "a broker belongs to another cluster"}}),
        .handler = found,
        .alias = "cluster found"},
+      cluster_info_command(),
       balance_command(),
       {.path = "status",
        .summary = "show every counter and histogram of a broker",

@@ -129,6 +129,7 @@ std::vector<Command> bench_commands();
 Command bench_latency_command();
 Command balance_command();
 Command topic_list_command();
+Command cluster_info_command();
 Command set_replicas_command();
 Command compact_command();
 std::vector<Command> txn_commands();
