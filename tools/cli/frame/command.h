@@ -145,6 +145,7 @@ Command queue_jobs_command();
 Command queue_purge_command();
 std::vector<Command> profile_commands();
 std::vector<Command> cluster_config_commands();
+std::vector<Command> connection_commands();
 std::vector<Command> log_commands();
 std::vector<Command> top_commands();
 std::vector<Command> completion_commands();
