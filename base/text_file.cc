@@ -12,7 +12,6 @@
 namespace strandlog {
 namespace {
 constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
-constexpr size_t kMaxTextFileBytes = 64u << 20;
 
 bool is_ascii_text(char c) { return (c >= ' ' && c <= '~') || c == '\t' || c == '\r' || c == '\n'; }
 }  // namespace
@@ -102,7 +101,8 @@ Result<void> TextDecoder::decode(std::string_view bytes, bool is_last, std::stri
   return {};
 }
 
-Result<std::string> read_text_file(const std::string& path, const std::string& what) {
+Result<std::string> read_text_file(const std::string& path, const std::string& what,
+                                   size_t max_mebibytes) {
   auto unreadable = [&](const std::string& why, Code code = Code::kInvalidArgument) {
     return Error{code, "cannot read " + what + " " + printable(path) + ": " + why};
   };
@@ -122,7 +122,11 @@ Result<std::string> read_text_file(const std::string& path, const std::string& w
     is_last = count < block.size();
     const auto decoded = decoder.decode({block.data(), count}, is_last, text);
     if (!decoded.ok()) return unreadable(decoded.error().text);
-    if (text.size() > kMaxTextFileBytes) return unreadable("it is larger than 64 MiB");
+    if (text.size() <= max_mebibytes << 20) continue;
+    text.resize(max_mebibytes << 20);
+    return unreadable("it is larger than " + std::to_string(max_mebibytes) +
+                      " MiB, which it reaches in line " +
+                      std::to_string(std::ranges::count(text, '\n') + 1));
   }
   return text;
 }

@@ -36,9 +36,10 @@ class TextDecoder {
   uint64_t line_ = 1;
 };
 
-/// The whole of a file of at most 64 MiB, decoded. `what` names it in errors, such as "the
+/// The whole of a file of at most `max_mebibytes`, decoded. `what` names it in errors, such as "the
 /// profile". kNotFound if it does not exist, kInvalidArgument for other reasons.
-Result<std::string> read_text_file(const std::string& path, const std::string& what);
+Result<std::string> read_text_file(const std::string& path, const std::string& what,
+                                   size_t max_mebibytes = 64);
 
 /// The only line of a text file. Errors name `what`, and neither the content nor the path, which
 /// may be a password given by mistake.

@@ -21,8 +21,12 @@ strandlog_library(tools
     cli/admin/settings_text.cc
     cli/admin/top.cc
     cli/admin/topic.cc
+    cli/admin/topic_apply.cc
+    cli/admin/topic_file.cc
     cli/admin/topic_list.cc
+    cli/admin/topic_plan.cc
     cli/admin/txn.cc
+    cli/admin/yaml_tree.cc
     cli/backup/archives.cc
     cli/backup/backup.cc
     cli/backup/check.cc
@@ -83,7 +87,8 @@ strandlog_library(tools
     cli/security/security.cc
     cli/security/security_directory.cc
     cli/security/user.cc
-  DEPS strandlog_client_core strandlog_store strandlog_bucket strandlog_protobuf strandlog_security strandlog_base)
+  DEPS strandlog_client_core strandlog_store strandlog_bucket strandlog_protobuf strandlog_security strandlog_base
+  PRIVATE_DEPS PkgConfig::STRANDLOG_YAML)
 strandlog_batch_by_folder(strandlog_tools "cli/admin cli/backup cli/link cli/security")
 add_executable(strandlog cli/main.cc)
 target_link_libraries(strandlog PRIVATE strandlog_tools)

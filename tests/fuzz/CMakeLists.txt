@@ -18,9 +18,11 @@ add_library(fuzz_entries STATIC
   credentials.cc http_target.cc log_state.cc segment_reference.cc store_check.cc text.cc
   archive.cc decoding.cc queue_state.cc ${queue_sources} source.cc ${link_sources}
   catalog_state.cc ${PROJECT_SOURCE_DIR}/broker/catalog/state_tables.cc
-  ${PROJECT_SOURCE_DIR}/broker/catalog/ended_sessions.cc)
+  ${PROJECT_SOURCE_DIR}/broker/catalog/ended_sessions.cc topic_file.cc
+  ${PROJECT_SOURCE_DIR}/tools/cli/admin/topic_file.cc ${PROJECT_SOURCE_DIR}/tools/cli/admin/yaml_tree.cc)
 target_link_libraries(fuzz_entries PUBLIC strandlog_flags strandlog_wire strandlog_http_target strandlog_kafka_codec
-    strandlog_store strandlog_oauth strandlog_stream_server strandlog_bucket strandlog_protobuf strandlog_source fuzz_world)
+    strandlog_store strandlog_oauth strandlog_stream_server strandlog_bucket strandlog_protobuf strandlog_source fuzz_world
+    PkgConfig::STRANDLOG_YAML)
 
 strandlog_test(fuzz_replay_test
   SOURCES replay_test.cc
@@ -49,7 +51,7 @@ if(STRANDLOG_FUZZ)
   foreach(name frame request answer peer_message command catalog_row group_command founding_document
           configuration remembered_stores batch codecs entry journal segment options text kafka_request
           segment_reference http_target credentials log_state queue_state archive transaction_row catalog_state
-      avro protobuf registry source_response source_profile)
+      avro protobuf registry source_response source_profile topic_file)
     add_executable(fuzz_${name} fuzz_main.cc)
     target_compile_definitions(fuzz_${name} PRIVATE STRANDLOG_FUZZ_TARGET="${name}")
     target_link_libraries(fuzz_${name} PRIVATE fuzz_entries -fsanitize=fuzzer)

@@ -34,6 +34,7 @@ const std::vector<Target>& targets() {
                                                {"kafka_request", feed_kafka_request},
                                                {"source_response", feed_source_response},
                                                {"source_profile", feed_source_profile},
+                                               {"topic_file", feed_topic_file},
                                                {"segment_reference", feed_segment_reference}};
   return kTargets;
 }

@@ -51,6 +51,7 @@ void feed_protobuf(ByteView input);           // decoding.cc
 void feed_registry(ByteView input);           // decoding.cc
 void feed_source_response(ByteView input);    // source.cc
 void feed_source_profile(ByteView input);     // source.cc
+void feed_topic_file(ByteView input);         // topic_file.cc
 void feed_options(ByteView input);            // options.cc
 void feed_text(ByteView input);               // text.cc
 

@@ -4,6 +4,7 @@ strandlog_test(tools_test
     dev_test.cc
     format_test.cc
     health_test.cc
+    topic_file_test.cc
   DEPS strandlog_tools)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)

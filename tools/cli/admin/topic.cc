@@ -399,6 +399,8 @@ std::vector<Command> topic_commands() {
                         {Exit::kConflict,
                          "the topic already has more partitions; the count cannot be reduced"}}),
        .handler = add_partitions},
+      topic_export_command(),
+      topic_apply_command(),
       set_replicas_command(),
       compact_command(),
       {.path = "topic trim",
