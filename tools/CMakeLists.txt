@@ -7,6 +7,7 @@ strandlog_library(tools
     cli/admin/cluster_info.cc
     cli/admin/compact.cc
     cli/admin/connection.cc
+    cli/admin/debug_bundle.cc
     cli/admin/events.cc
     cli/admin/group.cc
     cli/admin/health.cc

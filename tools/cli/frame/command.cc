@@ -123,17 +123,17 @@ Result<void> read_globals(Invocation& invocation) {
 const std::vector<Command>& commands() {
   static const std::vector<Command> kAll = [] {
     std::vector<Command> all;
-    for (auto part : {produce_commands(),    consume_commands(),    replay_commands(),
-                      topic_commands(),      partition_commands(),  group_commands(),
-                      offsets_commands(),    queue_commands(),      backup_commands(),
-                      archive_commands(),    migrate_commands(),    link_commands(),
-                      txn_commands(),        broker_commands(),     restore_commands(),
-                      loss_commands(),       cluster_commands(),    cluster_config_commands(),
-                      events_commands(),     connection_commands(), security_commands(),
-                      user_commands(),       acl_commands(),        quota_commands(),
-                      profile_commands(),    dev_commands(),        log_commands(),
-                      top_commands(),        bench_commands(),      explain_commands(),
-                      completion_commands(), help_commands()})
+    for (auto part : {produce_commands(),  consume_commands(),    replay_commands(),
+                      topic_commands(),    partition_commands(),  group_commands(),
+                      offsets_commands(),  queue_commands(),      backup_commands(),
+                      archive_commands(),  migrate_commands(),    link_commands(),
+                      txn_commands(),      broker_commands(),     restore_commands(),
+                      loss_commands(),     cluster_commands(),    cluster_config_commands(),
+                      events_commands(),   connection_commands(), debug_commands(),
+                      security_commands(), user_commands(),       acl_commands(),
+                      quota_commands(),    profile_commands(),    dev_commands(),
+                      log_commands(),      top_commands(),        bench_commands(),
+                      explain_commands(),  completion_commands(), help_commands()})
       all.insert(all.end(), part.begin(), part.end());
     std::ranges::for_each(all, accept_dry_run);
     return all;
@@ -303,6 +303,11 @@ Result<Invocation> parse_invocation(const CommandLine& line) {
 void Invocation::note(std::string_view text) const {
   if (quiet) return;
   std::fprintf(stderr, "%s\n", stderr_text(text).c_str());
+}
+
+void Invocation::print(const Report& report) const {
+  if (captured == nullptr) return print_report(*out, format, report);
+  *captured = report.document;
 }
 
 std::string Invocation::servers_text() const {

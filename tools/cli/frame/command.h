@@ -73,6 +73,7 @@ struct Invocation {
   CommandLine line;
   std::string profile;         ///< its name
   std::string profile_origin;  ///< what has chosen it
+  Json* captured = nullptr;    ///< if it is set, print() puts the document there instead
 
   /// The user has asked for the dry run that the command makes anyway without --yes.
   bool asks_for_dry_run() const {
@@ -87,7 +88,7 @@ struct Invocation {
   Result<std::vector<std::string>> broker_addresses() const;
   /// A client of the chosen servers; reaching them and each request are bounded by --timeout.
   Result<client::Client> connect() const;
-  void print(const Report& report) const { print_report(*out, format, report); }
+  void print(const Report& report) const;
 };
 
 /// `command` is null when no word names one: the overview is wanted. kInvalidArgument with the
@@ -148,6 +149,7 @@ Command queue_purge_command();
 std::vector<Command> profile_commands();
 std::vector<Command> cluster_config_commands();
 std::vector<Command> connection_commands();
+std::vector<Command> debug_commands();
 std::vector<Command> log_commands();
 std::vector<Command> top_commands();
 std::vector<Command> completion_commands();
