@@ -159,12 +159,16 @@ bool judge_broker(HealthVerdict& health, const HealthFacts::Broker& broker,
 
 void judge_partitions(HealthVerdict& health, const HealthFacts::Partitions& counts) {
   const std::string of = " of " + std::to_string(counts.total) + " partitions ";
+  const std::string internal = counts.internal == 0
+                                   ? ""
+                                   : " (the total includes " + std::to_string(counts.internal) +
+                                         " of the internal topic __groups)";
   if (counts.under_replicated > 0)
     worsen(health, HealthState::kDegraded,
-           std::to_string(counts.under_replicated) + of + "are under-replicated");
+           std::to_string(counts.under_replicated) + of + "are under-replicated" + internal);
   if (counts.leaderless > 0)
     worsen(health, HealthState::kUnavailable,
-           std::to_string(counts.leaderless) + of + "have no leader");
+           std::to_string(counts.leaderless) + of + "have no leader" + internal);
 }
 
 std::string what_runs_at(const HealthFacts& facts, const HealthFacts::Broker& unreachable) {

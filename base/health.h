@@ -29,6 +29,7 @@ struct HealthFacts {
     uint64_t total = 0;
     uint64_t leaderless = 0;
     uint64_t under_replicated = 0;  ///< a replica is missing or not in sync
+    uint64_t internal = 0;          ///< those of `total` that store the consumer groups
   };
 
   std::vector<Broker> brokers;

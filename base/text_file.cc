@@ -1,5 +1,7 @@
 #include "base/text_file.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -134,6 +136,10 @@ Result<std::string> read_text_file(const std::string& path, const std::string& w
 Result<std::string> read_password_file(const std::string& path, const std::string& what) {
   const auto refused = [&](const char* why) { return Error{Code::kInvalidArgument, what + why}; };
   auto text = read_text_file(path, what);
+  if (!text.ok() && text.error().code == Code::kNotFound)
+    return refused(": the file does not exist; give a path to a file");
+  if (!text.ok() && ::access(path.c_str(), R_OK) != 0)
+    return refused(": the file cannot be opened; check its permissions");
   if (!text.ok())
     return refused(": cannot read the file as text; give a path to a file in UTF-8 or UTF-16");
   while (text->ends_with('\n')) text->pop_back();

@@ -31,6 +31,7 @@ HealthFacts health_facts(ClusterReader& cluster, const Metadata& metadata) {
     auto& counts = topic.name == broker::kCatalogName ? facts.catalog : facts.partitions;
     for (const auto& partition : topic.partitions) {
       ++counts.total;
+      counts.internal += topic.name == wire::kGroupsTopic ? 1 : 0;
       counts.leaderless += partition.leader == BrokerId{} ? 1 : 0;
       counts.under_replicated += is_under_replicated(metadata, partition) ? 1 : 0;
     }

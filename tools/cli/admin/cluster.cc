@@ -196,6 +196,11 @@ Result<Exit> show_status(Invocation& invocation) {
   add_status(report, *answer);
   report.document = Json(report.document[0]);
   invocation.print(report);
+  invocation.out->flush();
+  if (invocation.format == OutputFormat::kTable)
+    invocation.note(
+        "these are one broker's counters since its start; for the state of the cluster: strandlog "
+        "cluster info");
   return Exit::kDone;
 }
 

@@ -76,6 +76,7 @@ bool is_under_replicated(const client::PartitionDescription& partition) {
 void PartitionCounts::add(const client::TopicDescription& topic) {
   for (const auto& partition : topic.partitions) {
     ++total;
+    if (topic.name == "__groups") ++internal;
     if (!partition.leader) ++leaderless;
     if (is_under_replicated(partition)) ++under_replicated;
   }

@@ -197,6 +197,10 @@ Result<Exit> restore_status(Invocation& invocation) {
     if (invocation.out->stopped()) return Exit::kDone;
     if (!again && (!watch || moves.empty())) {
       note_repairs(invocation, admin);
+      if (moves.empty() && first && invocation.positionals.empty() &&
+          invocation.format == OutputFormat::kTable && invocation.command->path == "restore status")
+        invocation.note(
+            "this is about lost replicas; for a restore from a backup: strandlog backup status");
       return Exit::kDone;
     }
     std::this_thread::sleep_for(kBetween);
