@@ -127,6 +127,30 @@ TEST(Decoding, ProtobufNeedsNoRegisteredFileForCommonTypesAndOptions) {
               HasSubstr("\"B\" is not defined"));
 }
 
+TEST(Decoding, ProtobufHasTheJsonFormsOfFieldMaskAndAnEmptyAny) {
+  const char* text = R"(syntax = "proto3";
+      import "google/protobuf/any.proto"; import "google/protobuf/field_mask.proto";
+      message M { google.protobuf.FieldMask mask = 1; google.protobuf.Any any = 2; })";
+  const std::string mask = delimited(1, "user.display_name") + delimited(1, "photo");
+  EXPECT_EQ(shown(compile_protobuf, text, '\0' + delimited(1, mask) + delimited(2, "")),
+            R"({"mask":"user.displayName,photo","any":{}})");
+}
+
+TEST(Decoding, ProtobufTakesWrittenMapsMessageSetsAndPublicImports) {
+  const std::string text = R"(syntax = "proto2";
+      message M {
+        repeated TagsEntry tags = 1;
+        message TagsEntry { option map_entry = true; optional string key = 1; optional string value = 2; }
+      }
+      message Set { option message_set_wire_format = true; extensions 4 to max; }
+      extend Set { optional M far = 1000000000; })";
+  const std::string payload = '\0' + delimited(1, delimited(1, "a") + delimited(2, "b"));
+  EXPECT_EQ(shown(compile_protobuf, text, payload), R"({"tags":{"a":"b"}})");
+  const auto outer = compile_protobuf({{"m.proto", text}, {"root", "import public 'm.proto';"}});
+  ASSERT_TRUE(outer.ok()) << outer.error().text;
+  EXPECT_EQ((*outer)->decode(payload).value(), R"({"tags":{"a":"b"}})");
+}
+
 TEST(Decoding, EveryCommonProtoFileCompiles) {
   std::string text =
       "import 'confluent/types/decimal.proto'; import 'confluent/type/variant.proto';";

@@ -38,6 +38,9 @@ class ProtobufSchema : public Schema {
     for (const SchemaText& text : texts) {
       ASSIGN(root_, files_.add(text));
     }
+    // Confluent's serializers then count the messages of the first public import.
+    while (root_->message_type_count() == 0 && root_->public_dependency_count() > 0)
+      root_ = root_->public_dependency(0);
     is_descriptor_ = from_base64(texts.back().text).ok();
     return {};
   }

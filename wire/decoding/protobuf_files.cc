@@ -84,6 +84,39 @@ Result<void> parse_file(const SchemaText& file, pb::FileDescriptorProto& parsed)
   return parser.Parse(&tokens, &parsed) ? Result<void>() : malformed(error.text);
 }
 
+/// Registries print a map as a nested message with this option, which the parser leaves unread.
+void mark_written_maps(pb::DescriptorProto& message) {
+  const auto is_map_entry = [](const pb::UninterpretedOption& option) {
+    return option.name_size() == 1 && option.name(0).name_part() == "map_entry" &&
+           option.identifier_value() == "true";
+  };
+  for (pb::DescriptorProto& nested : *message.mutable_nested_type()) {
+    const bool has_form = nested.name().ends_with("Entry") && nested.field_size() == 2 &&
+                          nested.field(0).name() == "key" && nested.field(1).name() == "value";
+    if (has_form && std::ranges::any_of(nested.options().uninterpreted_option(), is_map_entry))
+      nested.mutable_options()->set_map_entry(true);
+    mark_written_maps(nested);
+  }
+}
+
+/// Only a MessageSet may have such field numbers. It is read as a plain message, whose items are
+/// unknown fields.
+template <class Scope>
+void drop_large_extensions(Scope& scope) {
+  constexpr int kMax = pb::FieldDescriptor::kMaxNumber;
+  auto& extensions = *scope.mutable_extension();
+  extensions.erase(std::remove_if(extensions.begin(), extensions.end(),
+                                  [](const auto& field) { return field.number() > kMax; }),
+                   extensions.end());
+  if constexpr (std::is_same_v<Scope, pb::DescriptorProto>) {
+    for (auto& range : *scope.mutable_extension_range())
+      range.set_end(std::min(range.end(), kMax + 1));
+    for (auto& nested : *scope.mutable_nested_type()) drop_large_extensions(nested);
+  } else {
+    for (auto& message : *scope.mutable_message_type()) drop_large_extensions(message);
+  }
+}
+
 /// Keeps map_entry, and allows aliases in enums. Others may be defined in files that nobody
 /// registered.
 void reduce_options(pb::Message& options) {
@@ -135,6 +168,8 @@ Result<const pb::FileDescriptor*> ProtobufFiles::add(const SchemaText& file) {
   TRY(parse_file(file, parsed));
   parsed.set_name(file.name);
   memory_bytes_ += file.text.size();
+  for (pb::DescriptorProto& message : *parsed.mutable_message_type()) mark_written_maps(message);
+  drop_large_extensions(parsed);
   TRY(simplify(parsed, 0));
   for (const std::string& import : parsed.dependency()) TRY(add({import, ""}));
   FirstError error;

@@ -61,11 +61,29 @@ LogicalText seconds_text(const pb::Message& message, int64_t min, int64_t max, i
 /// The file of a built-in type that has a form of its own, or empty.
 std::string_view special_file(const pb::Message& message) {
   const std::string_view name = message.GetDescriptor()->file()->name();
-  for (const char* special : {"/timestamp.proto", "/duration.proto", "/wrappers.proto",
-                              "/struct.proto", "/any.proto", "confluent/type/decimal.proto"}) {
+  for (const char* special :
+       {"/timestamp.proto", "/duration.proto", "/wrappers.proto", "/struct.proto", "/any.proto",
+        "/field_mask.proto", "confluent/type/decimal.proto"}) {
     if (name.ends_with(special) && ProtobufFiles::is_built_in(std::string(name))) return name;
   }
   return {};
+}
+
+/// The paths in lowerCamelCase, with commas between them.
+std::string field_mask_text(const pb::Message& mask) {
+  Value path = Value::numbered(mask, 1);
+  std::string text;
+  for (; path.index < mask.GetReflection()->FieldSize(mask, path.field); ++path.index) {
+    if (path.index > 0) text += ',';
+    for (const char letter : path.text()) {
+      if (letter >= 'a' && letter <= 'z' && text.ends_with('_')) {
+        text.back() = static_cast<char>(letter - 'a' + 'A');
+      } else {
+        text += letter;
+      }
+    }
+  }
+  return text;
 }
 
 LogicalText special_text(const pb::Message& message, std::string_view file) {
@@ -75,6 +93,7 @@ LogicalText special_text(const pb::Message& message, std::string_view file) {
   if (file.ends_with("/duration.proto"))
     return seconds_text<pb::Duration>(message, TimeUtil::kDurationMinSeconds,
                                       TimeUtil::kDurationMaxSeconds, -999'999'999);
+  if (file.ends_with("/field_mask.proto")) return field_mask_text(message);
   if (!file.ends_with("/decimal.proto")) return std::nullopt;
   return decimal_text(Value::numbered(message, 1).text(),
                       Value::numbered(message, 3).get(&pb::Reflection::GetInt32));
@@ -139,6 +158,7 @@ class MessagePrinter {
   // The type's URL is only a name here. Nothing is downloaded from it.
   Result<void> print_any(const pb::Message& any) {
     const std::string url = Value::numbered(any, 1).text();
+    if (url.empty() && Value::numbered(any, 2).text().empty()) return {};
     out_.key("@type");
     out_.string(url);
     const pb::Descriptor* type =
