@@ -21,6 +21,7 @@ struct Query {
   uint64_t limit = kDefaultRecords;
   size_t field_bytes = kShownFieldBytes;
   decoding::RecordDecoder* decoder = nullptr;
+  std::string topic = {};
 };
 
 Result<Query> parse_query(const std::map<std::string, std::string>& parameters) {
@@ -70,8 +71,8 @@ Result<Page> read_page(ClusterReader& cluster, const TopicId& topic,
            Gateway::Clock::now() < deadline;
   };
   const auto on_record = [&](const RecordView& record, const char* transaction) {
-    records.push_back(
-        ShownRecord(record, query.decoder).json(transaction, query.field_bytes, bytes));
+    records.push_back(ShownRecord(record, query.topic, query.decoder)
+                          .json(transaction, query.field_bytes, bytes));
     deadline = std::min(deadline, Gateway::Clock::now() + kMaxReadTime);
   };
   RecordReader reader(cluster, topic, partition, from, {has_room, on_record, [&](Json note) {
@@ -161,6 +162,7 @@ Result<Json> get_records(ClusterReader& cluster, decoding::RecordDecoder* decode
                          const std::map<std::string, std::string>& parameters) {
   ASSIGN(Query query, parse_query(parameters));
   query.decoder = decoder;
+  query.topic = topic;
   ASSIGN(const Metadata metadata, cluster.topic(topic));
   const auto& partitions = metadata.topics.front().partitions;
   if (query.partition >= partitions.size())

@@ -14,14 +14,14 @@ constexpr uint64_t kFirstSearchWindow = 1024;
 
 Result<RecordFilter> filter_in(const Body& body) {
   RecordFilter filter;
+  ASSIGN(const bool is_exact, body.flag("exact"));
   for (const auto& [name, field] :
        {std::pair("key", &filter.key), std::pair("value", &filter.value),
         std::pair("header_key", &filter.header_key),
         std::pair("header_value", &filter.header_value)}) {
     ASSIGN(const auto text, body.text(name));
-    *field = text.value_or("");
+    if (text && !text->empty()) field->emplace(*text, is_exact);
   }
-  ASSIGN(filter.is_exact, body.flag("exact"));
   return filter;
 }
 

@@ -14,18 +14,21 @@ constexpr size_t kMaxHeldBytes = 16u << 20;  // of the matches of all partitions
 constexpr uint32_t kSearchFetchBytes = 512u << 10;
 constexpr uint32_t kBrowseFetchBytes = 64u << 10;
 constexpr int kMaxFetchesPerWindow = 16;
-constexpr size_t kMaxSearchedHeaders = 1024;
+
+bool passes(const std::optional<decoding::FieldMatcher>& matcher, NullableField& field) {
+  return !matcher || (field && matcher->matches(*field));
+}
 
 }  // namespace
 
 bool RecordFilter::matches(ShownRecord& shown) const {
-  if (!shown.key.matches(key, is_exact) || !shown.value.matches(value, is_exact)) return false;
-  if (header_key.empty() && header_value.empty()) return true;
+  if (!passes(key, shown.key) || !passes(value, shown.value)) return false;
+  if (!header_key && !header_value) return true;
   std::vector<HeaderView> headers;
   decode_headers(shown.record, kMaxSearchedHeaders, headers);
   return std::ranges::any_of(headers, [&](const HeaderView& header) {
-    return ShownField(view_of(header.key)).matches(header_key, is_exact) &&
-           ShownField(header.value).matches(header_value, is_exact);
+    NullableField name = header_field(view_of(header.key)), data = header_field(header.value);
+    return passes(header_key, name) && passes(header_value, data);
   });
 }
 
@@ -45,10 +48,11 @@ Result<void> RecordSearch::read_window(Partition& partition) {
     const int64_t timestamp_ms = std::clamp<int64_t>(record.timestamp_ms, 0, Body::kMaxNumber);
     if (!oldest_ms) oldest_ms = timestamp_ms;
     is_late = decoder_ && Gateway::Clock::now() - began >= kMaxReadTime;
-    ShownRecord shown(record, decoder_);
+    ShownRecord shown(record, topic_.name, decoder_);
     if (!filter_.matches(shown)) {
-      for (const Error* error : {shown.key.decode_error(), shown.value.decode_error()}) {
-        if (error) step_.decode_error = error->text;
+      for (const NullableField* field : {&shown.key, &shown.value}) {
+        if (const Error* error = *field ? (*field)->decode_error() : nullptr)
+          step_.decode_error = error->text;
       }
       return;
     }

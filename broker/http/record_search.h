@@ -11,12 +11,10 @@
 
 namespace strandlog::http {
 
-/// Each text that is not empty must occur in its field, or with `is_exact` equal it.
 struct RecordFilter {
-  std::string key, value, header_key, header_value;
-  bool is_exact = false;
+  std::optional<decoding::FieldMatcher> key, value, header_key, header_value;
 
-  bool is_empty() const { return (key + value + header_key + header_value).empty(); }
+  bool is_empty() const { return !key && !value && !header_key && !header_value; }
   bool matches(ShownRecord& shown) const;
 };
 

@@ -1,23 +1,12 @@
 #include "broker/http/shown_record.h"
 
 #include <algorithm>
-#include <cstring>
+#include <array>
 
-#include "base/endian.h"
 #include "base/printable.h"
-#include "wire/decoding/json_text.h"
 
 namespace strandlog::http {
 namespace {
-
-/// Small integers and many Avro records are valid UTF-8. Colored log lines have escape characters.
-bool is_text(std::string_view bytes) {
-  const auto is_control = [](uint8_t byte) {
-    return byte == 0x7f ||
-           (byte < ' ' && byte != '\t' && byte != '\n' && byte != '\r' && byte != 0x1b);
-  };
-  return std::ranges::none_of(bytes, is_control) && is_utf8(bytes);
-}
 
 /// It does not end inside a character.
 std::string_view first_part(std::string_view text, size_t limit) {
@@ -25,73 +14,57 @@ std::string_view first_part(std::string_view text, size_t limit) {
   return text.substr(0, limit);
 }
 
-bool text_matches(std::string_view field, const std::string& text, bool is_exact) {
-  const auto has = [&](std::string_view in) {
-    return is_exact
-               ? in == text
-               : !in.empty() && memmem(in.data(), in.size(), text.data(), text.size()) != nullptr;
-  };
-  return has(field) || (field.find('\\') != std::string_view::npos && is_text(field) &&
-                        has(decoding::without_escapes(field)));
-}
-
-/// The console shows a space after each name, which most JSON lacks.
-std::string compact_form(std::string_view text) {
-  std::string compact;
-  for (const char one : text) {
-    if (one != ' ' || !compact.ends_with("\":")) compact += one;
+NullableField record_field(const std::optional<ByteView>& bytes, decoding::FieldSource source,
+                           const std::vector<HeaderView>& headers,
+                           decoding::RecordDecoder* decoder) {
+  if (!bytes) return std::nullopt;
+  for (const HeaderView& header : headers) {
+    if (header.key == source.header_name() && header.value)
+      source.schema_header = text_of(*header.value);
   }
-  return compact;
+  return decoding::ShownField(text_of(*bytes), decoder, source);
 }
 
-/// As Kafka's IntegerSerializer and LongSerializer write it.
-bool is_integer(ByteView bytes, const std::string& digits) {
-  if ((bytes.size() != 4 && bytes.size() != 8) || is_text(text_of(bytes))) return false;
-  return digits == std::to_string(bytes.size() == 4
-                                      ? static_cast<int32_t>(load_be<uint32_t>(bytes.data()))
-                                      : static_cast<int64_t>(load_be<uint64_t>(bytes.data())));
+/// Cut at `limit`. Adds about the size of the result to `bytes`.
+Json field_json(NullableField& shown, size_t limit, size_t& bytes) {
+  constexpr size_t kOverhead = 64;
+  constexpr std::array kForms = {"json", "text", "integer", "hex"};
+  if (!shown) return {};
+  const std::string_view whole = shown->bytes();
+  const bool is_binary = !shown->is_text();
+  const std::string_view part = is_binary ? whole.substr(0, limit) : first_part(whole, limit);
+  bytes += part.size() + kOverhead;
+  Json field = {{"data", is_binary ? base64(part) : std::string(part)},
+                {"encoding", is_binary ? "base64" : "utf8"},
+                {"bytes", whole.size()},
+                {"truncated", part.size() < whole.size()}};
+  if (const auto id = decoding::schema_id_of(whole)) field["schema_id"] = *id;
+  if (const std::string* json = shown->decoded_json()) {
+    field["decoded"] = first_part(*json, limit);
+    field["decoded_truncated"] = json->size() > limit;
+    bytes += std::min(json->size(), limit);
+  }
+  if (const auto& decoded = shown->decoded()) {
+    if (decoded->schema.guid.empty()) field["schema_id"] = decoded->schema.id;
+    if (!decoded->schema.guid.empty()) field["schema_guid"] = decoded->schema.guid;
+    if (!decoded->schema_type.empty()) field["schema_type"] = decoded->schema_type;
+  }
+  if (const Error* error = shown->decode_error()) field["decode_error"] = error->text;
+  field["form"] = kForms.at(static_cast<size_t>(shown->form()));
+  if (const std::string integer = shown->integer(); is_binary && !integer.empty())
+    field["integer"] = integer;
+  return field;
 }
 
 }  // namespace
 
-const std::string* ShownField::decoded_json() {
-  if (decoder_ && !decoded_) decoded_ = decoder_->decode(text_of(*bytes_));
-  return decoded_ && decoded_->json.ok() ? &*decoded_->json : nullptr;
-}
-
-bool ShownField::matches(const std::string& text, bool is_exact) {
-  if (text.empty() || !bytes_) return text.empty();
-  const bool has_spaces = !is_exact && text.find("\": ") != std::string::npos;
-  const auto is_in = [&](std::string_view field) {
-    return text_matches(field, text, is_exact) ||
-           (has_spaces && text_matches(field, compact_form(text), false));
-  };
-  if (is_in(text_of(*bytes_)) || is_integer(*bytes_, text)) return true;
-  const std::string* decoded = decoded_json();
-  return decoded &&
-         (is_in(*decoded) || (is_exact && text_matches(*decoded, '"' + text + '"', true)));
-}
-
-Json ShownField::json(size_t limit, size_t& bytes) {
-  constexpr size_t kOverhead = 64;
-  if (!bytes_) return {};
-  const std::string_view whole = text_of(*bytes_);
-  const bool is_binary = !is_text(whole);
-  const std::string_view shown = is_binary ? whole.substr(0, limit) : first_part(whole, limit);
-  bytes += shown.size() + kOverhead;
-  Json field = {{"data", is_binary ? base64(shown) : std::string(shown)},
-                {"encoding", is_binary ? "base64" : "utf8"},
-                {"bytes", whole.size()},
-                {"truncated", shown.size() < whole.size()}};
-  if (const auto id = decoding::schema_id_of(whole)) field["schema_id"] = *id;
-  if (const std::string* decoded = decoded_json()) {
-    field["decoded"] = first_part(*decoded, limit);
-    field["decoded_truncated"] = decoded->size() > limit;
-    bytes += std::min(decoded->size(), limit);
-  }
-  if (decoded_ && !decoded_->schema_type.empty()) field["schema_type"] = decoded_->schema_type;
-  if (const Error* error = decode_error()) field["decode_error"] = error->text;
-  return field;
+ShownRecord::ShownRecord(const RecordView& view, std::string_view topic,
+                         decoding::RecordDecoder* decoder)
+    : record(view) {
+  std::vector<HeaderView> headers;
+  if (decoder != nullptr) decode_headers(view, kMaxSearchedHeaders, headers);
+  key = record_field(view.key, {topic, true}, headers, decoder);
+  value = record_field(view.value, {topic, false}, headers, decoder);
 }
 
 Json ShownRecord::json(const char* transaction, size_t field_bytes, size_t& bytes) {
@@ -102,12 +75,16 @@ Json ShownRecord::json(const char* transaction, size_t field_bytes, size_t& byte
   const size_t header_count = decode_headers(record, kMaxHeaders, first);
   for (const HeaderView& header : first) {
     if (bytes >= headers_end) break;
-    headers.push_back({{"key", ShownField(view_of(header.key)).json(field_bytes, bytes)},
-                       {"value", ShownField(header.value).json(field_bytes, bytes)}});
+    NullableField name = header_field(view_of(header.key)), data = header_field(header.value);
+    headers.push_back({{"key", field_json(name, field_bytes, bytes)},
+                       {"value", field_json(data, field_bytes, bytes)}});
   }
-  Json shown = {{"offset", record.offset.value},       {"timestamp_ms", record.timestamp_ms},
-                {"key", key.json(field_bytes, bytes)}, {"value", value.json(field_bytes, bytes)},
-                {"header_count", header_count},        {"headers", std::move(headers)}};
+  Json shown = {{"offset", record.offset.value},
+                {"timestamp_ms", record.timestamp_ms},
+                {"key", field_json(key, field_bytes, bytes)},
+                {"value", field_json(value, field_bytes, bytes)},
+                {"header_count", header_count},
+                {"headers", std::move(headers)}};
   if (transaction != nullptr) shown["transaction"] = transaction;
   return shown;
 }

@@ -8,6 +8,7 @@
 #include "wire/decoding/json_text.h"
 #include "wire/decoding/protobuf.h"
 #include "wire/decoding/record_decoder.h"
+#include "wire/decoding/shown_field.h"
 
 namespace strandlog::fuzz {
 namespace {
@@ -52,6 +53,12 @@ void feed_registry(ByteView input) {
   SystemClock clock;
   decoding::RecordDecoder decoder(download, decoding::compile_protobuf, clock);
   if (const auto decoded = decoder.decode(parts.second)) check_decoded(decoded->json);
+  if (const auto decoded = decoder.decode(parts.second, {"t", true, parts.second}))
+    check_decoded(decoded->json);
+  if (const auto decoded = decoder.decode(parts.second, {"t"})) check_decoded(decoded->json);
+  decoding::ShownField field(parts.second, &decoder);
+  CHECK(decoding::FieldMatcher(parts.second, true).matches(field));
+  (void)decoding::FieldMatcher(parts.first, false).matches(field);
   CHECK(decoding::without_escapes(parts.second).size() <= parts.second.size());
 }
 

@@ -30,6 +30,6 @@ strandlog_test(wire_transport_test
     zmq_transport_test.cc
   DEPS strandlog_wire strandlog_stream_server)
 
-strandlog_test(decoding_test SOURCES decoding_test.cc record_decoder_test.cc DEPS strandlog_protobuf)
+strandlog_test(decoding_test SOURCES decoding_test.cc record_decoder_test.cc shown_field_test.cc DEPS strandlog_protobuf)
 strandlog_test(kafka_codec_test SOURCES kafka_codec_test.cc DEPS strandlog_kafka_codec)
 target_compile_options(wire_samples PRIVATE ${STRANDLOG_TEST_CASES})

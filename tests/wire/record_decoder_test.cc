@@ -101,5 +101,37 @@ TEST_F(RecordDecoderTest, DoesNotRequestASchemaForEachLargeInteger) {
   }
 }
 
+TEST_F(RecordDecoderTest, FindsTheSchemaAndItsReferencesInTheContextOfTheTopic) {
+  add("/schemas/ids/1", R"("boolean")");
+  add("/schemas/ids/1?subject=refunds-value", R"("Amount")", {"amount"});
+  documents["/schemas/ids/1?subject=refunds-value"]["subject"] = ":.returns:refunds-value";
+  add("/subjects/%3A.returns%3Aamount/versions/1?deleted=true",
+      R"({"type":"enum","name":"Amount","symbols":["NONE"]})");
+  const std::string field{0, 0, 0, 0, 1, 0};
+  EXPECT_EQ(decoder.decode(field, {"refunds"}).value().json.value(), R"("NONE")");
+  EXPECT_EQ(decoder.decode(field, {"refunds", true}).value().json.value(), "false");
+  EXPECT_EQ(decoder.decode(field, {"payments"}).value().json.value(), "false");
+}
+
+TEST_F(RecordDecoderTest, TakesAnIdOrAGuidFromAHeader) {
+  add("/schemas/ids/7", R"("int")");
+  add("/schemas/guids/61626364-6566-6768-696a-6b6c6d6e6f70", R"("boolean")");
+  EXPECT_EQ(decoder.decode("\1", {"t", false, std::string{0, 0, 0, 0, 7}}).value().json.value(),
+            "-1");
+  EXPECT_EQ(decoder.decode("\1", {"t", false, "\1abcdefghijklmnop"}).value().json.value(), "true");
+  EXPECT_FALSE(decoder.decode("\1", {"t", false, "\1short"}));
+}
+
+TEST_F(RecordDecoderTest, TakesEightBytesWithTheSchemaOfAnotherTopicForAnInteger) {
+  add("/schemas/ids/4", R"("long")");
+  documents["/schemas/ids/4/versions?deleted=true"] =
+      nlohmann::json::array({{{"subject", "orders-key"}}});
+  const std::string field("\0\0\0\0\x04\x96\xed\x40", 8);  // 77000000
+  EXPECT_FALSE(decoder.decode(field, {"accounts", true}));
+  EXPECT_FALSE(decoder.decode(field, {"orders", false}));
+  EXPECT_EQ(decoder.decode(field, {"orders", true}).value().json.value(), "531275");
+  EXPECT_EQ(decoder.decode(field, {"orders.retry", true}).value().json.value(), "531275");
+}
+
 }  // namespace
 }  // namespace strandlog::decoding

@@ -7,6 +7,7 @@ strandlog_library(decoding
     logical_types.cc
     record_decoder.cc
     registry.cc
+    shown_field.cc
   DEPS strandlog_base strandlog_http_target)
 
 # Apart, so that the broker's shared library does not load libprotobuf into an application.

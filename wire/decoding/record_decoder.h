@@ -15,8 +15,18 @@ namespace strandlog::decoding {
 /// Of bytes that begin with a zero and a positive big-endian ID.
 std::optional<int32_t> schema_id_of(std::string_view field);
 
+/// Where a key or a value is from.
+struct FieldSource {
+  std::string_view topic = {};
+  bool is_key = false;
+  std::optional<std::string_view> schema_header = {};  ///< the last one named header_name()
+
+  /// Serializers can put the schema's ID or GUID there, instead of in front of the field.
+  std::string_view header_name() const { return is_key ? "__key_schema_id" : "__value_schema_id"; }
+};
+
 struct Decoded {
-  int32_t schema_id = 0;
+  SchemaName schema;
   std::string schema_type;   ///< empty if the schema is unknown
   Result<std::string> json;  ///< an error's text is short and printable
 };
@@ -38,24 +48,28 @@ class RecordDecoder {
   RecordDecoder(Download download, Compiler protobuf, Clock& clock)
       : download_(std::move(download)), protobuf_(protobuf), clock_(clock) {}
 
-  /// Nothing for a field without a schema ID.
-  std::optional<Decoded> decode(std::string_view field);
+  /// Nothing for a field without a schema ID, and for eight bytes that name the schema of another
+  /// topic: those are an integer.
+  std::optional<Decoded> decode(std::string_view field, const FieldSource& source = {});
   /// Why the last download failed, if that was in the last 25 seconds. It does not wait.
   std::optional<Error> recent_failure();
 
  private:
+  /// With true, the entry is for fields that may be integers.
+  using Key = std::pair<SchemaName, bool>;
   struct Entry {
-    int32_t id = 0;
+    Key key;
     std::string type;
     Result<SchemaPtr> schema;
     Time expires;
     bool is_new = false;  ///< this copy is not from the cache
+    bool is_of_other_topics = false;
 
     size_t bytes() const { return 1024 + (schema.ok() ? (*schema)->memory_bytes() : 0); }
   };
 
-  Entry find_or_load(int32_t id, bool may_be_integer);
-  Entry load(int32_t id);
+  Entry find_or_load(const Key& key);
+  Entry load(const Key& key);
   // The caller holds the lock.
   Result<void> may_download(bool may_be_integer);
   void keep(const Entry& entry);
@@ -65,7 +79,7 @@ class RecordDecoder {
   Clock& clock_;
   std::mutex mutex_;
   std::list<Entry> entries_;  ///< the least recently used first
-  std::map<int32_t, std::list<Entry>::iterator> by_id_;
+  std::map<Key, std::list<Entry>::iterator> by_key_;
   size_t cached_bytes_ = 0;
   std::optional<Error> failure_;  ///< of the whole registry
   Time failed_at_;

@@ -23,7 +23,22 @@ struct RegisteredSchema {
   std::vector<SchemaText> texts;  ///< as a Compiler takes them
 };
 
-/// References are subjects of the same registry. A URL in a schema is never followed.
-Result<RegisteredSchema> download_schema(const Download& download, int32_t id);
+/// How a record names its schema.
+struct SchemaName {
+  int32_t id = 0;
+  std::string guid = {};  ///< instead of an ID
+  /// TOPIC-key or TOPIC-value. IDs repeat in a registry's contexts, and it selects one of them.
+  std::string subject = {};
+
+  std::string text() const { return "schema " + (guid.empty() ? std::to_string(id) : guid); }
+  auto operator<=>(const SchemaName&) const = default;
+};
+
+/// References are subjects in the schema's own context. A URL in a schema is never followed.
+Result<RegisteredSchema> download_schema(const Download& download, const SchemaName& name);
+
+/// True if the registry says that only other topics use the schema. A topic whose name contains
+/// such a topic's, like "orders.retry", may be a copy of it, and does not count as another one.
+bool is_of_other_topics(const Download& download, const SchemaName& name);
 
 }  // namespace strandlog::decoding

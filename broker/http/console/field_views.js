@@ -33,14 +33,10 @@ function indent(json) {
   });
 }
 
-/** Undefined if it is not JSON. */
-function jsonOf(field) {
-  if (field.decoded !== undefined || field.encoding !== "utf8") return field.decoded;
-  const isJson = field.truncated ? /^\s*[{[]\s*["{[]/.test(field.data) : typeof parse(field.data) === "object";
-  return isJson ? withoutEscapes(field.data) : undefined;
-}
+/** Undefined if it is not JSON. The broker decides the form, and its search finds each of these views. */
+const jsonOf = field => field.form === "json" ? field.decoded ?? withoutEscapes(field.data) : undefined;
 
-const hex = bytes => Array.from(bytes, byte => byte.toString(16).padStart(2, "0")).join(" ");
+export const hex = bytes => Array.from(bytes, byte => byte.toString(16).padStart(2, "0")).join(" ");
 
 function hexDump(bytes) {
   const lines = [];
@@ -52,9 +48,6 @@ function hexDump(bytes) {
   return lines.join("\n");
 }
 
-/** Big-endian and signed, as Kafka's serializers write it. */
-const integer = bytes => String(BigInt.asIntN(8 * bytes.length, bytes.reduce((sum, byte) => sum << 8n | BigInt(byte), 0n)));
-
 /** Control characters become their Unicode pictures. */
 const visible = text => text.replace(/[\0-\x08\v\f\x0e-\x1f]/g, letter => String.fromCharCode(0x2400 + letter.charCodeAt(0)));
 
@@ -65,7 +58,7 @@ export function viewsOf(field) {
     JSON: json !== undefined && (() => indent(json)),
     Text: () => visible(new TextDecoder().decode(bytesOf(field))),
     Hex: () => hexDump(bytesOf(field)),
-    Integer: [1, 2, 4, 8].includes(field.bytes) && (() => integer(bytesOf(field))),
+    Integer: field.integer !== undefined && (() => field.integer),
   };
 }
 
@@ -73,7 +66,7 @@ export function viewsOf(field) {
 export function summaryOf(field) {
   const json = jsonOf(field);
   if (json !== undefined) return {view: "JSON", line: json, label: field.schema_type?.toLowerCase()};
-  if (field.encoding === "utf8") return {view: "Text", line: visible(field.data)};
-  if ([4, 8].includes(field.bytes)) return {view: "Integer", line: integer(bytesOf(field)), label: `int${8 * field.bytes}`};
+  if (field.form === "text") return {view: "Text", line: visible(field.data)};
+  if (field.form === "integer") return {view: "Integer", line: field.integer, label: `int${8 * field.bytes}`};
   return {view: "Hex", line: hex(bytesOf(field).subarray(0, 1024)), label: "hex"};
 }

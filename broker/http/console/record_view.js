@@ -1,6 +1,6 @@
 // One row for each record, which opens to the full width.
 import {get} from "./api.js";
-import {bytesOf, summaryOf, viewsOf} from "./field_views.js";
+import {bytesOf, hex, summaryOf, viewsOf} from "./field_views.js";
 import {tableRow} from "./table.js";
 import {badge, button, bytes, el, muted, pathOf, time} from "./ui.js";
 
@@ -38,8 +38,8 @@ function summary(field) {
 const mayBeInteger = field => field.bytes === 8;
 
 function schemaNote(field) {
-  const {schema_id, schema_type, decoded, decode_error} = field;
-  if (decoded) return badge("decoded", `${schema_type.toLowerCase()} schema ${schema_id}`);
+  const {schema_id, schema_guid, schema_type, decoded, decode_error} = field;
+  if (decoded) return badge("decoded", `${schema_type.toLowerCase()} schema ${schema_guid ?? schema_id}`);
   if (mayBeInteger(field)) return decode_error && muted(`Probably an integer (${decode_error})`);
   if (decode_error) return [badge("warn", "not decoded"), decode_error];
   return schema_id && muted(`It may have schema ${schema_id}. Set schema.registry.url to decode it.`);
@@ -70,7 +70,7 @@ function fieldPanel(topic, record, name) {
             isCut ? badge("warn", isDecoded ? "first part" : `first part of ${bytes(field.bytes)}`) : null,
             isCut && field === record[name] ? action("Show more", showMore) : null,
             el("span", {class: "tabs"}, Object.keys(views).map(tab)),
-            navigator.clipboard && action("Copy", () => navigator.clipboard.writeText(text)),
+            navigator.clipboard && action("Copy", () => navigator.clipboard.writeText(view === "Hex" ? hex(bytesOf(field)) : text)),
             action(`Save ${name}`, () => saveField(topic, record, name)))),
       el("pre", {class: "data"}, text), problem);
   }

@@ -94,7 +94,11 @@ void append_decoded(std::string& out, const char* name, const std::string& prefi
   const Result<std::string>& json = decoded->json;
   out += json_quoted(name) + ":" + (json.ok() ? *json : json_quoted(base64(*bytes)));
   add("encoding", json_quoted(json.ok() ? lowercase(decoded->schema_type) : "base64"));
-  add("schema_id", std::to_string(decoded->schema_id));
+  if (decoded->schema.guid.empty()) {
+    add("schema_id", std::to_string(decoded->schema.id));
+  } else {
+    add("schema_guid", json_quoted(decoded->schema.guid));
+  }
   if (!json.ok()) add("decode_error", json_quoted(json.error().text));
 }
 
@@ -122,8 +126,7 @@ Result<client::Record> record_from_json(std::string_view line) {
 
 std::string field_text(const std::optional<std::string>& bytes,
                        const std::optional<decoding::Decoded>& decoded) {
-  if (!decoded) return bytes.value_or("");
-  return decoded->json.ok() ? *decoded->json : base64(*bytes);
+  return bytes ? decoding::ShownField::printed_field(*bytes, decoded) : "";
 }
 
 std::string record_json(const client::ConsumedRecord& record, const DecodedFields& decoded) {

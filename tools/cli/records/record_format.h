@@ -8,7 +8,7 @@
 #include "strandlog/consumer.h"
 #include "strandlog/producer.h"
 #include "tools/cli/frame/command.h"
-#include "wire/decoding/record_decoder.h"
+#include "wire/decoding/shown_field.h"
 
 namespace strandlog::tools {
 

@@ -1,6 +1,8 @@
 // RecordView: filters, and patterns as kcat and rpk have them.
 #include "tools/cli/records/record_view.h"
 
+#include <algorithm>
+
 #include "base/printable.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/time_text.h"
@@ -45,7 +47,18 @@ std::string field(char letter, const client::ConsumedRecord& record, const Decod
 
 OptionTable view_options() {
   OptionTable table = {
-      {.name = "key", .unit = "KEY", .help = "only records with this key"},
+      {.name = "key",
+       .unit = "KEY",
+       .help = "only records with this key, in any form that a command or the console shows it in"},
+      {.name = "value",
+       .unit = "TEXT",
+       .help = "only records whose value contains this text, as in the console's search; blanks "
+               "between JSON's tokens do not matter"},
+      {.name = "header",
+       .flag = 'H',
+       .type = OptionType::kRepeated,
+       .unit = "NAME[=VALUE]",
+       .help = "only records with this header; may be repeated"},
       {.name = "grep",
        .unit = "RE",
        .help = "only records whose value matches this regular expression (grep -E syntax)"},
@@ -64,7 +77,14 @@ Result<RecordView> RecordView::of(const Invocation& invocation) {
   ASSIGN(view.decoder_, decoder_of(values));
   view.uses_keys_ = values.has("key") || invocation.format_given ||
                     (values.has("format") && values.text("format").find("%k") != std::string::npos);
-  if (values.has("key")) view.key_ = values.text("key");
+  if (values.has("key")) view.key_.emplace(values.text("key"), true);
+  if (values.has("value")) view.value_.emplace(values.text("value"), false);
+  for (const std::string& header : values.list("header")) {
+    const size_t equals = header.find('=');
+    view.headers_.push_back({header.substr(0, equals), {}});
+    if (equals != std::string::npos)
+      view.headers_.back().value.emplace(header.substr(equals + 1), true);
+  }
   if (values.has("grep")) {
     ASSIGN(view.expression_, Expression::compile(values.text("grep")));
   }
@@ -76,13 +96,47 @@ Result<RecordView> RecordView::of(const Invocation& invocation) {
   return view;
 }
 
-std::optional<decoding::Decoded> RecordView::decode(const std::optional<std::string>& field) {
-  if (!decoder_ || !field) return std::nullopt;
-  auto decoded = decoder_->decode(*field);
+decoding::ShownField RecordView::shown(const client::ConsumedRecord& record, bool is_key) const {
+  decoding::FieldSource source{record.where.topic, is_key};
+  for (const client::Header& header : record.headers) {
+    if (header.key == source.header_name() && header.value) source.schema_header = *header.value;
+  }
+  const std::optional<std::string>& bytes = is_key ? record.key : record.value;
+  return bytes ? decoding::ShownField(*bytes, decoder_.get(), source) : decoding::ShownField("");
+}
+
+bool RecordView::has_headers(const client::ConsumedRecord& record) const {
+  return std::ranges::all_of(headers_, [&](const HeaderFilter& wanted) {
+    return std::ranges::any_of(record.headers, [&](const client::Header& header) {
+      if (header.key != wanted.name || !wanted.value) return header.key == wanted.name;
+      decoding::ShownField field(header.value ? *header.value : std::string_view());
+      return wanted.value->matches(field);
+    });
+  });
+}
+
+bool RecordView::matches_value(decoding::ShownField& value) const {
+  if (value_ && !value_->matches(value)) return false;
+  if (!expression_) return true;
+  const std::string text = value.printed();
+  return expression_->is_in(text) || (text.find('\\') != std::string::npos &&
+                                      expression_->is_in(decoding::without_escapes(text)));
+}
+
+Exit RecordView::exit_code(Exit read) const {
+  if (decoder_ && values_ > 0 && !has_seen_schema_)
+    print_warning("--decode decoded nothing: none of " + counted(values_, "value") +
+                  " has a schema ID, in front of it or in a header");
+  return read == Exit::kDone && undecoded_ > 0 ? Exit::kPartial : read;
+}
+
+const std::optional<decoding::Decoded>& RecordView::decoded_of(decoding::ShownField& field) {
+  const std::optional<decoding::Decoded>& decoded = field.decoded();
+  has_seen_schema_ |= decoded.has_value();
   if (decoded && !decoded->json.ok()) {
     const auto& [code, text] = decoded->json.error();
     if (code == Code::kUnreachable || code == Code::kIo ||
-        (code == Code::kDenied && field->size() != sizeof(int64_t)))
+        (code == Code::kDenied && field.bytes().size() != sizeof(int64_t)))
       registry_failure_ = Error{code == Code::kDenied ? code : Code::kUnreachable, text};
   }
   return decoded;
@@ -105,22 +159,19 @@ std::optional<DecodedFields> RecordView::select(const Invocation& invocation,
                     error.text +
                     (undecoded_ == kMaxNotes ? "; only -o jsonl shows further reasons" : ""));
   };
-  if (uses_keys_) decoded.key = decode(record.key);
-  if (key_ && record.key != key_) {
-    if (!decoded.key) return std::nullopt;
+  if (!has_headers(record) || (key_ && !record.key)) return std::nullopt;
+  decoding::ShownField key = shown(record, true), value = shown(record, false);
+  if (uses_keys_) decoded.key = decoded_of(key);
+  if (key_ && !key_->matches(key)) {
     // Keys are reported only here, because a binary integer can look like a schema ID.
-    if (!decoded.key->json.ok()) report(decoded.key->json.error());
-    const std::string key = field_text(record.key, decoded.key);
-    if (key != *key_ && key != '"' + *key_ + '"') return std::nullopt;
-  }
-  decoded.value = decode(record.value);
-  if (decoded.value && !decoded.value->json.ok()) report(decoded.value->json.error());
-  if (!expression_) return decoded;
-  if (!record.value) return std::nullopt;
-  const std::string value = field_text(record.value, decoded.value);
-  if (!expression_->is_in(value) &&
-      !(decoder_ && expression_->is_in(decoding::without_escapes(value))))
+    const Error* error = key.decode_error();
+    if (error != nullptr) report(*error);
     return std::nullopt;
+  }
+  values_ += record.value ? 1 : 0;
+  decoded.value = decoded_of(value);
+  if (const Error* error = value.decode_error()) report(*error);
+  if ((value_ || expression_) && !(record.value && matches_value(value))) return std::nullopt;
   return decoded;
 }
 

@@ -9,7 +9,7 @@
 
 namespace strandlog::tools {
 
-/// --key, --grep and --format of the commands that print records.
+/// The filters and --format of the commands that print records.
 OptionTable view_options();
 
 inline client::IsolationLevel isolation_of(const Invocation& invocation) {
@@ -33,22 +33,33 @@ class RecordView {
   /// Otherwise select() decodes a key only if the options print or match it.
   void use_keys() { uses_keys_ = true; }
   /// The exit code of a read that would end with `read` if every value had been decoded.
-  Exit exit_code(Exit read) const {
-    return read == Exit::kDone && undecoded_ > 0 ? Exit::kPartial : read;
-  }
+  /// It warns if --decode has found nothing to decode.
+  Exit exit_code(Exit read) const;
   /// As the pattern says; without one as write_record().
   void write(Invocation& invocation, const client::ConsumedRecord& record,
              const DecodedFields& decoded, bool first) const;
 
  private:
-  std::optional<decoding::Decoded> decode(const std::optional<std::string>& field);
+  struct HeaderFilter {
+    std::string name;
+    std::optional<decoding::FieldMatcher> value;
+  };
 
-  std::optional<std::string> key_;
+  decoding::ShownField shown(const client::ConsumedRecord& record, bool is_key) const;
+  /// Notes a failure of the registry.
+  const std::optional<decoding::Decoded>& decoded_of(decoding::ShownField& field);
+  bool has_headers(const client::ConsumedRecord& record) const;
+  bool matches_value(decoding::ShownField& value) const;
+
+  std::optional<decoding::FieldMatcher> key_, value_;
+  std::vector<HeaderFilter> headers_;
   std::optional<Expression> expression_;
   std::optional<std::string> pattern_;
   std::unique_ptr<decoding::RecordDecoder> decoder_;
   bool uses_keys_ = false;
   uint64_t undecoded_ = 0;
+  uint64_t values_ = 0;  ///< that were looked at
+  bool has_seen_schema_ = false;
   std::optional<Error> registry_failure_;
 };
 
