@@ -24,8 +24,7 @@ class LatestValues {
 
   /// In the order of the keys, at most `limit`. Returns how many it has written as records.
   uint64_t print(Invocation& invocation, RecordView& view, uint64_t limit) const {
-    const bool is_table =
-        !invocation.values.has("format") && invocation.format == OutputFormat::kTable;
+    const bool is_table = !view.has_pattern() && invocation.format == OutputFormat::kTable;
     Table table({"KEY", "VALUE"});
     view.use_keys();
     uint64_t shown = 0;

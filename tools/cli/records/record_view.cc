@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/option_types.h"
 #include "base/printable.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/time_text.h"
@@ -43,6 +44,32 @@ std::string field(char letter, const client::ConsumedRecord& record, const Decod
   }
 }
 
+/// The pattern, unless --format is missing or names an output format.
+Result<std::optional<std::string>> take_format(Invocation& invocation) {
+  static const std::map<std::string, OutputFormat> kOutputs = {{"json", OutputFormat::kJson},
+                                                               {"jsonl", OutputFormat::kJsonl},
+                                                               {"names", OutputFormat::kNames},
+                                                               {"table", OutputFormat::kTable},
+                                                               {"lines", OutputFormat::kTable}};
+  if (!invocation.values.has("format")) return std::optional<std::string>();
+  if (invocation.format_given)
+    return Error{Code::kInvalidArgument, "-f cannot be used with -o: both set the output format"};
+  const std::string& text = invocation.values.text("format");
+  if (const auto output = kOutputs.find(lowercase(text)); output != kOutputs.end()) {
+    invocation.format = output->second;
+    invocation.format_given = true;
+    return std::optional<std::string>();
+  }
+  const std::string pattern = lowercase(text) == "raw" ? "%v" : unescaped(text);
+  TRY(check_pattern(pattern));
+  if (pattern.size() > 1 &&
+      lowercase(pattern).find_first_not_of("abcdefghijklmnopqrstuvwxyz-_") == std::string::npos)
+    print_warning("-f " + pattern +
+                  " names no field such as %v, so each record prints only that word; the formats "
+                  "are json, jsonl, names, lines and raw");
+  return std::optional(pattern);
+}
+
 }  // namespace
 
 OptionTable view_options() {
@@ -66,14 +93,16 @@ OptionTable view_options() {
        .flag = 'f',
        .unit = "PATTERN",
        .help = "print this for each record: %t topic, %p partition, %o offset, %T time, %k key, %v "
-               "value, %h headers, %% a percent sign, \\n, \\t, \\0; no newline is added"}};
+               "value, %h headers, %% a percent sign, \\n, \\t, \\0; no newline is added. Or the "
+               "name of a format: json, jsonl, names, lines or raw"}};
   for (Option& option : decode_options()) table.push_back(std::move(option));
   return table;
 }
 
-Result<RecordView> RecordView::of(const Invocation& invocation) {
+Result<RecordView> RecordView::of(Invocation& invocation) {
   RecordView view;
   const OptionValues& values = invocation.values;
+  ASSIGN(view.pattern_, take_format(invocation));
   ASSIGN(view.decoder_, decoder_of(values));
   view.uses_keys_ = values.has("key") || invocation.format_given ||
                     (values.has("format") && values.text("format").find("%k") != std::string::npos);
@@ -88,11 +117,6 @@ Result<RecordView> RecordView::of(const Invocation& invocation) {
   if (values.has("grep")) {
     ASSIGN(view.expression_, Expression::compile(values.text("grep")));
   }
-  if (!values.has("format")) return view;
-  if (invocation.format_given)
-    return Error{Code::kInvalidArgument, "-f cannot be used with -o: both set the output format"};
-  view.pattern_ = unescaped(values.text("format"));
-  TRY(check_pattern(*view.pattern_));
   return view;
 }
 

@@ -20,8 +20,9 @@ inline client::IsolationLevel isolation_of(const Invocation& invocation) {
 /// What they ask for.
 class RecordView {
  public:
-  /// kInvalidArgument for a bad expression or pattern, with what is wrong.
-  static Result<RecordView> of(const Invocation& invocation);
+  /// kInvalidArgument for a bad expression or pattern, with what is wrong. The name of
+  /// an output format in --format becomes the invocation's format.
+  static Result<RecordView> of(Invocation& invocation);
 
   /// Nothing if the filters drop the record. It notes the first values that it cannot decode.
   std::optional<DecodedFields> select(const Invocation& invocation,
@@ -30,6 +31,7 @@ class RecordView {
   /// decoded now.
   Result<std::optional<DecodedFields>> select_or_stop(const Invocation& invocation,
                                                       const client::ConsumedRecord& record);
+  bool has_pattern() const { return pattern_.has_value(); }
   /// Otherwise select() decodes a key only if the options print or match it.
   void use_keys() { uses_keys_ = true; }
   /// The exit code of a read that would end with `read` if every value had been decoded.
