@@ -130,6 +130,7 @@ LIBRARIES = [
                                        "wire/detail/json_members.h", "wire/decoding/*.cc",
                                        "store/bucket/credential_source.cc"]),
     ("Boost.Beast or Asio", r"boost/(beast|asio).*", ["broker/http/server.cc", "examples/*"]),
+    ("Boost.CRC", r"boost/crc\.hpp", ["tools/cli/records/partitioners.cc"]),
     ("Boost containers", r"boost/(container|intrusive)/.*", ["raft/*", "broker/*"]),
     ("prometheus-cpp", r"prometheus/.*", ["broker/http/metric_writer.cc"]),
     ("GoogleTest", r"gtest/.*|gmock/.*", ["examples/*"]),

@@ -3,6 +3,7 @@
 #include "base/printable.h"
 #include "base/text_file.h"
 #include "tools/cli/frame/output.h"
+#include "tools/cli/records/partitioners.h"
 
 namespace strandlog::tools {
 
@@ -40,9 +41,9 @@ void InputWarnings::check(uint64_t number, std::string_view line, const client::
   }
   const bool names_partition = shape_.json && record.partition && !shape_.base.partition;
   if (!names_partition || !record.key || !is_new(Kind::kPartition)) return;
-  const auto hash = static_cast<uint32_t>(client::murmur2(record.key->data(), record.key->size()));
-  const uint32_t by_key = (hash & 0x7fffffffU) % partitions_;
-  if (by_key == static_cast<uint32_t>(*record.partition)) return;
+  const int32_t by_key =
+      partition_of_key(shape_.partitioner, *record.key, partitions_).value_or(*record.partition);
+  if (by_key == *record.partition) return;
   warn(Kind::kPartition, number,
        "names partition " + std::to_string(*record.partition) + ", but its key belongs in " +
            std::to_string(by_key) + " of this topic, so the key's records can end up in two " +

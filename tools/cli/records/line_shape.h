@@ -15,7 +15,8 @@ struct LineShape {
   std::optional<std::string> separator;
   bool json = false;
   bool tombstone = false;
-  bool ignores_partition = false;  ///< of a JSON line
+  bool ignores_partition = false;       ///< of a JSON line
+  std::string partitioner = "murmur2";  ///< see partition_of_key()
 
   /// What a line says wins over what all records share, except for the partition. Without the
   /// separator in it a line is a value alone. kInvalidArgument for JSON that is no record.

@@ -17,6 +17,7 @@
 #include "tools/cli/records/input_warnings.h"
 #include "tools/cli/records/line_reader.h"
 #include "tools/cli/records/line_shape.h"
+#include "tools/cli/records/partitioners.h"
 #include "tools/cli/records/record_format.h"
 
 namespace strandlog::tools {
@@ -63,6 +64,7 @@ Result<LineShape> shape_of(const Invocation& invocation) {
   shape.json = values.text("format") == "jsonl";
   shape.tombstone = values.flag("tombstone");
   shape.ignores_partition = values.flag("ignore-partition");
+  shape.partitioner = values.text("partitioner");
   if (values.flag("text") && values.text("format") == "raw")
     return Error{Code::kInvalidArgument, "--text cannot be used with --format raw"};
   if (shape.json && (shape.separator || shape.tombstone)) {
@@ -95,6 +97,7 @@ class Feed {
   Result<void> run(client::Producer& producer, int descriptor, const OptionValues& values,
                    uint32_t partitions) {
     producer_ = &producer;
+    partitions_ = partitions;
     if (values.has("delay")) delay_ = values.duration("delay");
     if (values.text("format") == "raw") return run_raw(descriptor);
     return run_lines(descriptor, shape_.json || values.flag("text"), values.flag("quiet"),
@@ -157,6 +160,9 @@ class Feed {
   Result<void> send(client::Record record, uint64_t line) {
     pace();
     if (interrupted()) return {};
+    // The library's own choice is murmur2, and it also follows new partitions.
+    if (record.key && !record.partition && shape_.partitioner != "murmur2")
+      record.partition = partition_of_key(shape_.partitioner, *record.key, partitions_);
     if (delay_)
       record.headers.push_back(
           {client::kNotBeforeHeader, std::to_string(wall_now_ms() + delay_->count())});
@@ -184,6 +190,7 @@ class Feed {
   }
 
   client::Producer* producer_ = nullptr;
+  uint32_t partitions_ = 1;
   Deliveries& deliveries_;
   LineShape shape_;
   std::optional<double> rate_;
@@ -385,7 +392,14 @@ std::vector<Command> produce_commands() {
                     .help = "create the topic if it does not exist"},
                    {.name = "tombstone",
                     .type = OptionType::kBool,
-                    .help = "send an empty value as null (a tombstone)"}},
+                    .help = "send an empty value as null (a tombstone)"},
+                   {.name = "partitioner",
+                    .type = OptionType::kChoice,
+                    .fallback = "murmur2",
+                    .choices = {"murmur2", "crc32", "fnv1a"},
+                    .help = "how a key chooses its partition, which must match the topic's other "
+                            "producers: murmur2 as in Java, crc32 as in librdkafka (Python, kcat), "
+                            "or fnv1a as in Sarama"}},
        .positionals = {{.name = "TOPIC", .help = "the topic to write to"}},
        .examples = {"strandlog produce orders --create < orders.txt",
                     "printf 'k1:v1\\n' | strandlog produce orders -K : -o json"},
