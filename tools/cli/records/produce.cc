@@ -2,6 +2,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -104,6 +105,9 @@ class Feed {
                      partitions);
   }
 
+  /// It is asked at the first line without a key.
+  void set_compaction_check(std::function<bool()> check) { is_compacted_ = std::move(check); }
+
   uint64_t offered() const { return offered_; }
   uint64_t refused() const { return refused_; }
   bool is_read() const { return is_read_; }  ///< the input, to its end
@@ -128,10 +132,35 @@ class Feed {
       if (!record.ok())
         return Error{record.error().code,
                      "line " + std::to_string(line) + ": " + record.error().text};
+      if (!record->key && requires_keys()) {
+        leave_out(line, trimmed(reader.line()).empty());
+        continue;
+      }
       if (!is_quiet) warnings.check(line, reader.line(), *record);
       TRY(send(std::move(*record), line));
     }
     return {};
+  }
+
+  bool requires_keys() {
+    if (is_compacted_) requires_keys_ = std::exchange(is_compacted_, nullptr)();
+    return requires_keys_;
+  }
+
+  /// The broker would refuse the whole batch, with the valid lines in it.
+  void leave_out(uint64_t line, bool is_blank) {
+    if (is_blank) {
+      if (!std::exchange(has_skipped_blank_, true))
+        print_warning("line " + std::to_string(line) +
+                      " is blank: a compacted topic needs keys, so blank lines are skipped");
+      return;
+    }
+    ++offered_;
+    ++refused_;
+    deliveries_.fail({client::Code::kCorruptBatch, client::Retry::kNever, client::Written::kNo,
+                      "line " + std::to_string(line) +
+                          " has no key, which a compacted topic needs: see -K and -k"},
+                     line);
   }
 
   /// All of the input is one record.
@@ -199,6 +228,9 @@ class Feed {
   uint64_t offered_ = 0;
   uint64_t refused_ = 0;
   bool is_read_ = false;
+  std::function<bool()> is_compacted_;
+  bool requires_keys_ = false;
+  bool has_skipped_blank_ = false;
 };
 
 Json summary_of(const Feed& feed, const Deliveries& deliveries,
@@ -254,6 +286,14 @@ Result<uint32_t> require_topic(const Invocation& invocation, client::Client& cli
                                     std::to_string(topic->partitions - 1)};
 }
 
+/// False also if the user may not see the settings. The broker refuses the records then.
+bool is_compacted(client::Client& client, const std::string& topic) {
+  const auto settings = client.admin().describe_settings(topic);
+  return settings.ok() && std::ranges::any_of(*settings, [](const client::TopicSetting& one) {
+           return one.name == "cleanup.policy" && one.value.find("compact") != std::string::npos;
+         });
+}
+
 Error with_failed_lines(Error error, const std::set<uint64_t>& lines, uint64_t failed) {
   if (lines.empty()) return error;
   error.text += "\n  not acknowledged:";
@@ -290,6 +330,7 @@ Result<void> produce_lines(const Invocation& invocation, client::Client& client,
   const auto config = config_of(invocation.values);
   ASSIGN(auto producer, lift(client.producer(config)));
   if (isatty(STDIN_FILENO) != 0) invocation.note("enter one record per line; end with Ctrl-D");
+  feed.set_compaction_check([&] { return is_compacted(client, invocation.positionals[0]); });
   const auto fed = feed.run(producer, STDIN_FILENO, invocation.values, partitions);
   // In slices, because Ctrl-C may come while it waits; close() itself waits whatever happens.
   while (!interrupted() && !deliveries.gave_up()) {
