@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Daily work in the console: finding records, and changing things."""
 
+import base64
 import contextlib
 import functools
 import http.server
@@ -73,9 +74,9 @@ def test_one_record_among_a_million_is_found_and_tailed():
         browser.press("Stop")
         browser.press("Download")
         records = [json.loads(line) for line in browser.downloaded("orders.jsonl").splitlines()]
-        c.require([one["value"]["data"] for one in records[1:]] == ["paid", ORDER], records[1:])
+        c.same([one["value"] for one in records], [ORDER, "paid", base64.b64encode(binary).decode()])
         browser.press("Save value")
-        saved = browser.downloaded("orders-{partition}-{offset}.bin".format(**records[0]))
+        saved = browser.downloaded("orders-{partition}-{offset}.bin".format(**records[-1]))
         c.require(saved == binary, "the saved value differs")
 
         browser.press("Live tail")

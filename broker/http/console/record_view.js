@@ -7,24 +7,47 @@ import {badge, button, bytes, el, muted, pathOf, time} from "./ui.js";
 const MAX_SAVED_BYTES = 16 << 20;
 const MAX_SHOWN_BYTES = 1 << 20;
 
-export function download(name, parts) {
+function download(name, parts) {
   const href = URL.createObjectURL(new Blob(parts, {type: "application/octet-stream"}));
   el("a", {href, download: name}).click();
   URL.revokeObjectURL(href);
 }
 
-async function readField(topic, {partition, offset}, name, field_bytes) {
+async function readRecord(topic, {partition, offset}, field_bytes) {
   const query = new URLSearchParams({partition, offset, limit: 1, field_bytes});
   const [record] = (await get(`${pathOf("topics", topic, "records")}?${query}`)).records;
   if (record?.offset !== offset) throw new Error("the record is no longer in the log");
   if (record.error) throw new Error(record.error);
-  return record[name];
+  return record;
 }
+
+const readField = async (topic, record, name, size) => (await readRecord(topic, record, size))[name];
 
 async function saveField(topic, record, name) {
   const field = await readField(topic, record, name, MAX_SAVED_BYTES);
   if (field.truncated) throw new Error(`the ${name} is too large`);
   download(`${topic}-${record.partition}-${record.offset}${name === "key" ? "-key" : ""}.bin`, [bytesOf(field)]);
+}
+
+const isIncomplete = record => record.headers.length < record.header_count ||
+  [record.key, record.value, ...record.headers.flatMap(Object.values)].some(field => field?.truncated);
+
+function lineFields({key, value}) {
+  const encoding = field => field?.encoding === "base64" ? "base64" : undefined;
+  return {key: key?.data ?? null, key_encoding: encoding(key), value: value?.data ?? null, encoding: encoding(value)};
+}
+
+/** Whole records, oldest first, as `strandlog produce --format jsonl` reads them. */
+export async function downloadRecords(topic, records) {
+  const lines = [];
+  for (const shown of [...records].sort((a, b) => a.partition - b.partition || a.offset - b.offset)) {
+    const {partition, offset} = shown;
+    const record = isIncomplete(shown) ? await readRecord(topic, shown, MAX_SAVED_BYTES) : shown;
+    if (isIncomplete(record)) throw new Error(`${partition}/${offset} is too large to download: use strandlog cat -o jsonl`);
+    const timestamp = record.timestamp_ms >= 0 ? new Date(record.timestamp_ms).toJSON() : null;
+    lines.push(`${JSON.stringify({topic, partition, offset, timestamp, ...lineFields(record), headers: record.headers.map(lineFields)})}\n`);
+  }
+  download(`${topic}.jsonl`, lines);
 }
 
 function summary(field) {

@@ -1,7 +1,7 @@
 // The records of all partitions, newest first, with a search and a live tail.
 import {produceRecord} from "./actions.js";
 import {get, post} from "./api.js";
-import {download, RECORD_COLUMNS, recordRows} from "./record_view.js";
+import {downloadRecords, RECORD_COLUMNS, recordRows} from "./record_view.js";
 import {tableHead} from "./table.js";
 import {addressWith, button, card, count, el, form, heading, input, link, millisecondsOf, muted, navigate, pathOf,
         pause, select, timeInput} from "./ui.js";
@@ -38,7 +38,7 @@ class Matches {
     const columns = [["Partition", inPartition, "number"], ...RECORD_COLUMNS];
     this.#rowsOf = records => records.map(record => recordRows(topic, columns, record));
     this.#table.append(tableHead(columns));
-    const save = () => download(`${topic}.jsonl`, this.#records.map(record => `${JSON.stringify(record)}\n`));
+    const save = () => downloadRecords(topic, this.#records).catch(error => { this.#problem.textContent = error.message; });
     this.element = card(null,
       el("div", {class: "spread"}, this.#status,
          el("span", {class: "tools"}, this.#stop, this.#more, this.#tail, button("Download", save, "plain"))),
