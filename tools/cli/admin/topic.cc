@@ -249,7 +249,7 @@ Result<Exit> trim(Invocation& invocation) {
   return Exit::kUsage;
 }
 
-bool is_rarely_needed(const client::Setting& setting) {
+bool is_rarely_needed(const client::TopicSetting& setting) {
   static const std::set<std::string> kCommon = {"cleanup.policy", "max.message.bytes",
                                                 "min.insync.replicas", "retention.bytes",
                                                 "retention.ms"};
