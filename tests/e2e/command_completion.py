@@ -57,7 +57,7 @@ def k():
     with c.Cluster(1) as cluster:
         cluster.on_cluster("topic", "create", "orders", "a-topic-with-a-name-" + "that-is-long-" * 6)
         cluster.on_cluster("queue", "create", "mailer", "--topic", "orders")
-        for group in ("billing", ODD_GROUP):
+        for group in ("billing", ODD_GROUP, "sly;touch hacked"):
             cluster.on_cluster("offsets", "set", group, "orders", "--to", "start", "--yes")
         cluster.run("profile", "create", "staging", "-s", cluster.servers)
         open(cluster.path("topics.yaml"), "w").close()
@@ -114,6 +114,9 @@ def test_a_shell_completes_names(k, shell):
             ("topic apply topics.y\t--che\t", "topic|apply|topics.yaml|--check|"),
         ):
             c.same(enter("strandlog " + keys), wanted, terminal.shown[-1500:])
+        for typed in ('"sl"', '"sl', "'sl", 's"l"', "s\\l"):
+            enter(f"strandlog group describe {typed}\t")
+        c.same(enter("strandlog done"), "done|")
         c.require(not os.path.exists(k.path("hacked")), "a group's name ran as a command")
     finally:
         terminal.close()

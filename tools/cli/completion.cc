@@ -58,10 +58,10 @@ end
 complete -c strandlog -f -a '(__strandlog_complete)'
 )script";
 
-/// As the shell would pass it on. The last quote may be open.
-std::string without_quotes(const std::string& word) {
+/// As the shell would pass it on. `quote` becomes the one that is still open, or 0.
+std::string without_quotes(const std::string& word, char& quote) {
   std::string text;
-  char quote = 0;
+  quote = 0;
   for (size_t i = 0; i < word.size(); ++i) {
     if (word[i] == '\\' && quote != '\'' && i + 1 < word.size()) {
       text += word[++i];
@@ -98,9 +98,15 @@ std::string with_backslashes(const std::string& text, bool (*needs_one)(unsigned
 
 /// Bash inserts it as it is, in place of the part of `typed` after its last = or :.
 std::string bash_line(const std::string& candidate, const std::string& typed) {
-  if (typed.starts_with('"') || typed.starts_with('\''))
-    return candidate.find_first_of("\"'$`\\!") == std::string::npos ? candidate + "\n" : "";
-  const std::string kept = without_quotes(typed.substr(0, typed.find_last_of("=:") + 1));
+  char quote = 0;
+  const std::string plain = without_quotes(typed, quote);
+  if (typed.find_first_of("\"'") != std::string::npos) {
+    // After an open quote, it replaces what follows the quote. It keeps a closed one.
+    const bool is_one_open_quote = quote != 0 && typed == quote + plain;
+    const bool is_harmless = candidate.find_first_of("\"'$`\\!") == std::string::npos;
+    return is_one_open_quote && is_harmless ? candidate + "\n" : "";
+  }
+  const std::string kept = without_quotes(typed.substr(0, typed.find_last_of("=:") + 1), quote);
   return with_backslashes(candidate.substr(std::min(kept.size(), candidate.size())),
                           [](unsigned char letter) {
                             return letter < 128 && std::isalnum(letter) == 0 &&
@@ -132,7 +138,8 @@ Exit print_candidates(CommandLine line, Out& out) {
   line.arguments.erase(line.arguments.begin(), line.arguments.begin() + 2);
   if (shell == "bash") line.arguments = rejoined(line.arguments);
   const std::string typed = line.arguments.back();
-  for (std::string& word : line.arguments) word = without_quotes(word);
+  char quote = 0;
+  for (std::string& word : line.arguments) word = without_quotes(word, quote);
   const Candidates candidates = candidates_for(line);
   for (const auto& [text, description] : candidates.words) {
     if (shell == "bash") {
