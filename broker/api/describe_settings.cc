@@ -26,6 +26,17 @@ Result<const TopicConfig*> setting_with_default(const std::string& name) {
   return Error{Code::kInvalidArgument, name + " has no cluster default: set it on each topic"};
 }
 
+/// After a forced recovery, no limit applies until a change names both.
+bool releases_retention(const CatalogTopic& topic, const AskedSettings& asked) {
+  const auto names = [&](const char* name) {
+    return asked.set.contains(name) || std::ranges::count(asked.unset, name) > 0;
+  };
+  return names(kRetentionMs) && names(kRetentionBytes) &&
+         std::ranges::any_of(topic.partitions, [](const CatalogPartition& partition) {
+           return partition.recovery.step != wire::PartitionRecovery::Step::kNone;
+         });
+}
+
 class SettingsView {
  public:
   SettingsView(const Catalog& catalog, const BrokerConfig& config)
@@ -66,7 +77,10 @@ class SettingsView {
 
   wire::KeepRule keep_rule(const SettingMap& settings) const {
     const ExpiryRule rule = configured_retention(settings, config_);
-    return {rule.ms, rule.bytes, is_compacted(settings), is_tiered(settings)};
+    const CleanupPolicy policy = cleanup_policy_of(settings);
+    return {rule.ms,           rule.bytes,
+            policy.compacts,   is_tiered(settings),
+            policy.min_lag_ms, policy.delete_retention_ms};
   }
 
   /// One at a time, so that an error names its setting.
@@ -107,6 +121,8 @@ class SettingsView {
     }
     item.before = keep_rule(before.with_defaults(own, config_.id));
     item.after = keep_rule(after.with_defaults(new_own, config_.id));
+    if (topic != nullptr && releases_retention(*topic, asked))
+      item.before.ms = item.before.bytes = -1;
     const size_t replicas = topic != nullptr ? topic->partitions.front().copies
                                              : std::min<size_t>(catalog_.brokers().size(), 3);
     item.settings = listed(asked, topic_configs(config_, before, own, replicas),

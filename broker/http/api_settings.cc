@@ -106,7 +106,9 @@ Result<Json> post_defaults(ClusterReader& cluster, const std::string& text) {
       request.items.push_back({topic.name});
     }
   }
-  return plan_json(cluster, request, hidden);
+  ASSIGN(Json plan, plan_json(cluster, request, hidden));
+  plan["loss"]["may_hide_topics"] = metadata.may_hide_topics;
+  return plan;
 }
 
 }  // namespace strandlog::http

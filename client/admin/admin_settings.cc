@@ -173,7 +173,9 @@ Result<std::vector<SettingsPlan>> AdminCore::plan_defaults(const DefaultsChange&
   const auto topics = list_topic_definitions();
   if (!topics.ok()) return topics.error();
   wire::DescribeSettingsRequest request = request_for(change);
-  ExpectedLoss sum;
+  const auto cluster = metadata({});
+  if (!cluster.ok()) return cluster.error();
+  ExpectedLoss sum{.may_hide_topics = cluster->may_hide_topics};
   for (const TopicDefinition& topic : *topics) {
     if (topic.name == wire::kGroupsTopic) continue;
     if (topic.hides_settings) {

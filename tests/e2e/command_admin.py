@@ -203,6 +203,10 @@ def test_a_secure_cluster_is_surveyed_within_the_rights_and_its_bundle_has_no_se
             text(k, *viewer, *words, code=5)
         text(k, "--key-file", k.path("other.key"), "connection", "list", code=5)
 
+        secure.create_user(k, "tuner", "alter-configs --cluster")
+        change = ("cluster", "config", "set", "retention.ms=1s")
+        holds(text(k, "--key-file", k.path("tuner.key"), *change, code=2), "topics that this user cannot see")
+
         k.dev("kill", 3)
         holds(text(k, "health", "--wait", "--wait-timeout", "1s", code=None), "broker 3")
         k.run("-s", k.servers, "debug", "bundle", k.path("bundle.json"), "--timeout", "3s", code=7)

@@ -28,6 +28,15 @@ TEST(ExpectedLoss, IsNothingUnlessALimitFalls) {
   EXPECT_EQ(loss_of({}, {.bytes = 1000}), RecordsAndBytes());
 }
 
+TEST(ExpectedLoss, NotesACompactionThatSparesLess) {
+  const KeepRule spares{.compacts = true, .compaction_lag_ms = 9, .tombstone_ms = 9};
+  EXPECT_FALSE((ExpectedLoss{spares, spares}.starts_compaction()));
+  EXPECT_TRUE((ExpectedLoss{spares, {.compacts = true, .tombstone_ms = 9}}.starts_compaction()));
+  EXPECT_TRUE(
+      (ExpectedLoss{spares, {.compacts = true, .compaction_lag_ms = 9}}.starts_compaction()));
+  EXPECT_FALSE((ExpectedLoss{spares, {}}.starts_compaction()));
+}
+
 TEST(ExpectedLoss, HasNoCutoffBefore1970) {
   EXPECT_EQ((ExpectedLoss{{}, {.ms = 30}}.cutoff_ms(100)), 70);
   EXPECT_EQ((ExpectedLoss{{}, {.ms = INT64_MAX}}.cutoff_ms(100)), 0);

@@ -22,7 +22,12 @@ struct ExpectedLoss {
   bool shortens_size() const { return is_lower(after.bytes, before.bytes); }
   /// Only then do the logs have to be looked at.
   bool shortens() const { return shortens_age() || shortens_size(); }
-  bool starts_compaction() const { return after.compacts && !before.compacts; }
+  /// Also of the records that compaction has spared so far.
+  bool starts_compaction() const {
+    return after.compacts &&
+           (!before.compacts || after.compaction_lag_ms < before.compaction_lag_ms ||
+            after.tombstone_ms < before.tombstone_ms);
+  }
   bool ends_tiering() const { return before.is_tiered && !after.is_tiered; }
   /// Records that were appended before this time are too old. 0: none are.
   int64_t cutoff_ms(int64_t now_ms) const {

@@ -35,6 +35,7 @@ struct KeepRule {
   int64_t ms = -1, bytes = -1;  ///< -1: no limit
   bool compacts = false;
   bool is_tiered = false;
+  int64_t compaction_lag_ms = 0, tombstone_ms = 0;  ///< how long compaction spares a record
   bool operator==(const KeepRule&) const = default;
 };
 

@@ -40,11 +40,12 @@ export const createTopic = () => action({
   },
 });
 
-function lossNotes({records, bytes: size, unknown_partitions, starts_compaction, ends_tiering}) {
+function lossNotes({records, bytes: size, unknown_partitions, starts_compaction, ends_tiering, may_hide_topics}) {
   return [
     records > 0 && `About ${count(records)} records (${bytes(size)}) would be deleted permanently.`,
     unknown_partitions > 0 && `${count(unknown_partitions)} partitions could not be looked at, and may lose records.`,
-    starts_compaction && "Compaction would delete all but the last record of each key.",
+    starts_compaction && "Compaction would delete replaced records or tombstones that are kept now.",
+    may_hide_topics && "Topics that you cannot see may lose records.",
     ends_tiering && "The records that are only in the archive would be deleted.",
   ].filter(Boolean).map(text => el("p", {}, badge("warn", "warning"), " ", text));
 }

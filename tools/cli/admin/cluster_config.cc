@@ -79,7 +79,8 @@ std::vector<Command> cluster_config_commands() {
                    .help = "make the change; without this, only estimate what it would delete"};
   const std::string json =
       R"({"dry_run","changes":[{"name","value","origin","new_value","new_origin"}],)"
-      R"("loss":{"records","bytes","unknown_partitions","starts_compaction","ends_tiering"},)"
+      R"("loss":{"records","bytes","unknown_partitions","starts_compaction","ends_tiering",)"
+      R"("waits_for_jobs","may_delete_jobs","may_hide_topics"},)"
       R"("topics":[{"topic","loss"}]})";
   const ExitMeanings exits =
       asking({{Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing changed"}});

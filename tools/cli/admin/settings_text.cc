@@ -90,7 +90,8 @@ Json plan_json(const client::SettingsPlan& plan) {
             {"bytes", plan.loss.bytes},
             {"unknown_partitions", plan.loss.unknown_partitions},
             {"starts_compaction", plan.loss.starts_compaction},
-            {"ends_tiering", plan.loss.ends_tiering}}}};
+            {"ends_tiering", plan.loss.ends_tiering},
+            {"may_hide_topics", plan.loss.may_hide_topics}}}};
 }
 
 std::string changes_text(const client::SettingsPlan& plan, const std::string& indent) {
@@ -111,8 +112,10 @@ std::string loss_text(const client::ExpectedLoss& loss, const std::string& inden
     text += indent + "this may delete records in " + counted(loss.unknown_partitions, "partition") +
             " that could not be looked at\n";
   if (loss.starts_compaction)
-    text += indent + "compaction deletes all but the last record of each key\n";
+    text += indent + "compaction deletes replaced records or tombstones that are kept now\n";
   if (loss.ends_tiering) text += indent + "this deletes the records that are only in the archive\n";
+  if (loss.may_hide_topics)
+    text += indent + "this may delete records in topics that this user cannot see\n";
   return text;
 }
 

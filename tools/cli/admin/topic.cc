@@ -152,7 +152,8 @@ Result<Exit> show_change(const Invocation& invocation, const client::SettingsPla
 void note_change(const Invocation& invocation, const client::SettingsPlan& plan) {
   invocation.note(changes_text(plan));
   if (plan.loss.is_none()) return;
-  std::string undo = "to take it back: strandlog topic set " + plan.topic;
+  std::string undo =
+      "deleted records do not return; to restore the old values: strandlog topic set " + plan.topic;
   for (const auto& [before, after] : plan.changes)
     undo += before.origin == "topic" ? " " + before.name + "=" + before.value
                                      : " --unset " + before.name;
@@ -172,7 +173,15 @@ Result<Exit> set_settings(Invocation& invocation) {
   if (invocation.values.flag("dry-run"))
     return plan.ok() ? show_change(invocation, *plan) : plan.error();
   ASSIGN(const auto topic, alter(invocation, admin, change));
-  if (plan.ok()) note_change(invocation, *plan);
+  const auto may_delete = [](const std::string& name) {
+    return name.find("retention") != std::string::npos || name == "cleanup.policy";
+  };
+  if (plan.ok()) {
+    note_change(invocation, *plan);
+  } else if (std::ranges::any_of(change.unset, may_delete) ||
+             std::ranges::any_of(change.set, may_delete, &SettingMap::value_type::first)) {
+    print_warning("cannot estimate what this deletes: " + plan.error().text);
+  }
   Report report{.document = {{"topic", topic.name}, {"settings", topic.settings}}};
   report.table = "TOPIC " + topic.name + "\n" + settings_text(topic);
   report.names = {topic.name};
