@@ -37,10 +37,13 @@ function lineFields({key, value}) {
   return {key: key?.data ?? null, key_encoding: encoding(key), value: value?.data ?? null, encoding: encoding(value)};
 }
 
-/** Whole records, oldest first, as `strandlog produce --format jsonl` reads them. */
+/**
+ * Whole records, oldest first, as `strandlog produce --format jsonl` reads them. That would commit the records
+ * of open and aborted transactions, so they are left out. Returns their number.
+ */
 export async function downloadRecords(topic, records) {
   const lines = [];
-  for (const shown of [...records].sort((a, b) => a.partition - b.partition || a.offset - b.offset)) {
+  for (const shown of records.filter(record => !record.transaction).sort((a, b) => a.partition - b.partition || a.offset - b.offset)) {
     const {partition, offset} = shown;
     const record = isIncomplete(shown) ? await readRecord(topic, shown, MAX_SAVED_BYTES) : shown;
     if (isIncomplete(record)) throw new Error(`${partition}/${offset} is too large to download: use strandlog cat -o jsonl`);
@@ -48,6 +51,7 @@ export async function downloadRecords(topic, records) {
     lines.push(`${JSON.stringify({topic, partition, offset, timestamp, ...lineFields(record), headers: record.headers.map(lineFields)})}\n`);
   }
   download(`${topic}.jsonl`, lines);
+  return records.length - lines.length;
 }
 
 function summary(field) {

@@ -38,7 +38,9 @@ class Matches {
     const columns = [["Partition", inPartition, "number"], ...RECORD_COLUMNS];
     this.#rowsOf = records => records.map(record => recordRows(topic, columns, record));
     this.#table.append(tableHead(columns));
-    const save = () => downloadRecords(topic, this.#records).catch(error => { this.#problem.textContent = error.message; });
+    const save = () => downloadRecords(topic, this.#records)
+      .then(left => left ? `The download leaves out ${count(left)} records of open or aborted transactions.` : "", error => error.message)
+      .then(text => { this.#problem.textContent = text; });
     this.element = card(null,
       el("div", {class: "spread"}, this.#status,
          el("span", {class: "tools"}, this.#stop, this.#more, this.#tail, button("Download", save, "plain"))),
