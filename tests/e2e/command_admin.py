@@ -176,6 +176,10 @@ def test_a_profile_selects_its_cluster_and_refuses_another(k):
         c.same(brokers("--profile", "big"), 3)
         brokers(code=6)
         del here.env["STRANDLOG_SERVERS"]
+        brokers("--profile", "big", "-s", here.servers, code=6)
+        c.same(brokers("-s", here.servers), 1)
+        here.run("profile", "create", "down", "-s", "127.0.0.1:1", "--cluster-id", "x", "--timeout", "1s")
+        here.run("--profile", "down", "status", here.servers)
         brokers("--profile", "bgi", code=3)
         brokers("--profile", "../profile", code=2)
         here.run("profile", "create", "big", "-s", here.servers, code=6)

@@ -97,6 +97,23 @@ def test_a_schema_in_a_header_is_decoded_and_a_topic_without_any_is_reported(k, 
     c.require(b"decoded nothing" in k.on_cluster("cat", "unframed", *schemas.flags).stderr, "no warning")
 
 
+def test_a_registry_gets_only_the_credentials_that_were_named_with_it(k, schemas):
+    """The mock refuses a request with any credentials."""
+    registry.produce(k, "guarded", [schemas.add("int") + b"\2"])
+    with open(k.path("token"), "w") as file:
+        file.write("of-another-registry")
+    other = ("--schema-registry", "http://127.0.0.1:1", "--schema-registry-token", k.path("token"))
+    k.run("profile", "create", "other", "-s", k.servers, *other)
+    c.same(lines(k, "--profile", "other", "cat", "guarded", *schemas.flags), ["1"])
+    k.run("profile", "create", "own", "-s", k.servers, "--schema-registry", schemas.url)
+    k.inside = ["env", f"STRANDLOG_SCHEMA_REGISTRY_URL={other[1]}"]
+    k.inside.append(f"STRANDLOG_SCHEMA_REGISTRY_TOKEN_LOCATION={other[3]}")
+    try:
+        c.same(lines(k, "--profile", "own", "cat", "guarded", "--decode"), ["1"])
+    finally:
+        k.inside = []
+
+
 def test_format_takes_the_name_of_a_format(k):
     registry.produce(k, "formats", [b"tea", b"milk"])
     as_member = lines(k, "consume", "formats", "-g", "export", "--follow=false", "--format", "jsonl")

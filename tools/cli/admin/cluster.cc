@@ -276,6 +276,8 @@ Result<Exit> health(Invocation& invocation) {
     std::this_thread::sleep_for(kBetweenLooks);
   }
   if (!measured.ok()) return measured.error();
+  if (measured->exit == Exit::kDone)
+    TRY(invocation.check_cluster_id(client));  // it may be up only now
   std::string text = measured->state() + "\n";
   for (const auto& reason : measured->reasons) text += "  " + printable(reason) + "\n";
   invocation.print({.document = measured->document, .table = text, .names = {measured->state()}});

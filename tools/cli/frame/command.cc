@@ -232,6 +232,12 @@ Result<void> add_profile(Invocation& invocation, const OptionValues& given,
     if (given.origin("profile") == Origin::kFlag && in_file->origin(option.name) == Origin::kFile)
       sources.environment.erase(option.env);
   }
+  // Credentials belong to the registry that was named with them.
+  const bool names_registry = in_file->has("schema-registry");
+  if (given.origin("profile") == Origin::kFlag && names_registry &&
+      invocation.line.environment.contains(registry_options().front().env)) {
+    for (const Option& option : registry_options()) sources.environment.erase(option.env);
+  }
   sources.file_name = path;
   sources.file_text = text;
   return {};
@@ -265,23 +271,6 @@ Result<Invocation> parse_arguments(const Command* command,
   if (invocation.command != nullptr && !invocation.help)
     TRY(check_positionals(*invocation.command, invocation.positionals));
   return invocation;
-}
-
-// The client stays with the cluster that has responded first.
-Result<void> check_cluster_id(const Invocation& invocation, client::Client& client) {
-  const OptionValue* wanted = invocation.values.find("cluster-id");
-  const bool is_for_other_servers = wanted != nullptr && wanted->origin == Origin::kFile &&
-                                    invocation.values.origin("server") == Origin::kFlag;
-  if (wanted == nullptr || is_for_other_servers) return {};
-  const auto cluster = lift(client.admin().describe_cluster());
-  if (!cluster.ok() && cluster.error().code == Code::kBlank) return {};
-  if (!cluster.ok())
-    return Error{cluster.error().code,
-                 cluster.error().text + "\n  servers tried: " + invocation.servers_text()};
-  if (cluster->cluster == lowercase(wanted->texts.front())) return {};
-  return Error{Code::kWrongIdentity, invocation.servers_text() + " belongs to cluster " +
-                                         cluster->cluster + ", but " + wanted->where + " expects " +
-                                         wanted->texts.front() + "; nothing was done"};
 }
 
 }  // namespace
@@ -330,6 +319,24 @@ Result<std::vector<std::string>> Invocation::broker_addresses() const {
   return addresses;
 }
 
+// The client stays with the cluster that has responded first.
+Result<void> Invocation::check_cluster_id(client::Client& client) const {
+  const OptionValue* wanted = values.find("cluster-id");
+  const bool is_for_other_servers = wanted != nullptr && wanted->origin == Origin::kFile &&
+                                    values.origin("server") == Origin::kFlag &&
+                                    values.origin("profile") != Origin::kFlag;
+  if (wanted == nullptr || is_for_other_servers) return {};
+  const auto cluster = lift(client.admin().describe_cluster());
+  if (!cluster.ok() && cluster.error().code == Code::kBlank) return {};
+  if (!cluster.ok())
+    return Error{cluster.error().code,
+                 cluster.error().text + "\n  servers tried: " + servers_text()};
+  if (cluster->cluster == lowercase(wanted->texts.front())) return {};
+  return Error{Code::kWrongIdentity, servers_text() + " belongs to cluster " + cluster->cluster +
+                                         ", but " + wanted->where + " expects " +
+                                         wanted->texts.front() + "; nothing was done"};
+}
+
 Result<client::Client> Invocation::connect() const {
   client::ClientConfig config;
   ASSIGN(config.servers, broker_addresses());
@@ -348,7 +355,13 @@ Result<client::Client> Invocation::connect() const {
   if (!client.ok())
     return Error{client.error().code, client.error().text + " (from " + origin + ")"};
   if (verbose) note("using servers " + servers_text());
-  TRY(check_cluster_id(*this, *client));
+  // These only read, and are needed most when the cluster cannot say which one it is.
+  const bool diagnoses =
+      command != nullptr &&
+      (command->path == "health" || command->path == "status" || command->path == "events");
+  const auto checked = check_cluster_id(*client);
+  if (!checked.ok() && (!diagnoses || checked.error().code == Code::kWrongIdentity))
+    return checked.error();
   return client;
 }
 

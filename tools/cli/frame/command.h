@@ -88,6 +88,8 @@ struct Invocation {
   Result<std::vector<std::string>> broker_addresses() const;
   /// A client of the chosen servers; reaching them and each request are bounded by --timeout.
   Result<client::Client> connect() const;
+  /// kWrongIdentity unless the cluster has the ID of --cluster-id. connect() calls it.
+  Result<void> check_cluster_id(client::Client& client) const;
   void print(const Report& report) const;
 };
 

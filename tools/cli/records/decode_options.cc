@@ -60,7 +60,12 @@ Result<std::unique_ptr<decoding::RecordDecoder>> decoder_of(const OptionValues& 
   if (!has_registry)
     return Error{Code::kInvalidArgument,
                  "--decode requires --schema-registry URL, or a profile with it"};
-  const auto text = [&](const char* name) { return values.has(name) ? values.text(name) : ""; };
+  // A profile's credentials are for the profile's registry.
+  const auto text = [&](const char* name) {
+    const bool is_for_another =
+        values.origin(name) == Origin::kFile && values.origin("schema-registry") != Origin::kFile;
+    return values.has(name) && !is_for_another ? values.text(name) : "";
+  };
   const store::WebSource::Settings registry{text("schema-registry"), text("schema-registry-ca"),
                                             text("schema-registry-token"),
                                             text("schema-registry-user-info")};
