@@ -502,7 +502,8 @@ struct CountRecordsAnswer {
     uint64_t offsets_back = 0;  ///< with `last`: how far before `from` they begin
     /// With `finds_age`: since the first record was appended, at least 1. 0: none, or not known.
     uint64_t age_ms = 0;
-    uint64_t deleted = 0;  ///< with `finds_age`: the offsets between `from` and the log start
+    uint64_t deleted = 0;      ///< with `finds_age`: the offsets between `from` and the log start
+    bool has_deleted = false;  ///< an older broker does not count them
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

@@ -11,11 +11,13 @@ Json age_or_null(uint64_t ms) { return ms > 0 ? Json(ms) : Json(); }
 
 Json group_summary(const GroupDetails& group) {
   uint64_t lag = 0, oldest_unread_ms = 0, expired = 0;
+  bool knows_expired = true;
   std::set<std::string> topics;
   for (const auto& position : group.positions) {
     lag += position.lag;
     oldest_unread_ms = std::max(oldest_unread_ms, position.oldest_unread_ms);
-    expired += position.expired;
+    expired += position.expired.value_or(0);
+    knows_expired = knows_expired && position.expired;
     topics.insert(position.topic);
   }
   const char* state = group.state.phase != wire::GroupPhase::kStable ? "rebalancing"
@@ -28,7 +30,7 @@ Json group_summary(const GroupDetails& group) {
           {"topics", topics},
           {"lag", lag},
           {"oldest_unread_ms", age_or_null(oldest_unread_ms)},
-          {"expired", expired}};
+          {"expired", knows_expired ? Json(expired) : Json()}};
 }
 
 /// With a topic, only its groups, with their lag in it.
@@ -110,7 +112,7 @@ Result<Json> get_group(ClusterReader& cluster, const std::string& name) {
                        {"lag", position.end ? Json(position.lag) : Json()},
                        {"member", position.member},
                        {"oldest_unread_ms", age_or_null(position.oldest_unread_ms)},
-                       {"expired", position.expired}});
+                       {"expired", position.expired ? Json(*position.expired) : Json()}});
   }
   Json document = group_summary(group);
   document["members"] = std::move(members);

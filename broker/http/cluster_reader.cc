@@ -263,7 +263,8 @@ Result<void> ClusterReader::add_positions(std::vector<GroupDetails>& groups, boo
       position.end = counted->second.end.value;
       position.lag = counted->second.records;
       position.oldest_unread_ms = counted->second.age_ms;
-      if (one.committed) position.expired = counted->second.deleted;
+      if (counted->second.has_deleted)
+        position.expired = one.committed ? counted->second.deleted : 0;
     }
   }
   return {};

@@ -33,7 +33,7 @@ struct GroupDetails {
     uint64_t lag = 0;             ///< records that are still in the log
     std::string member;
     uint64_t oldest_unread_ms = 0;  ///< 0: none, or not known
-    uint64_t expired = 0;
+    std::optional<uint64_t> expired;
   };
   wire::GroupState state;
   BrokerId coordinator;

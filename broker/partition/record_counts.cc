@@ -86,8 +86,10 @@ void RecordCounts::step(Count& count) {
       continue;
     }
     const Offset start = replicas_.log_start(*replica);
-    if (asked.finds_age && !count.first)
+    if (asked.finds_age && !count.first) {
       item.deleted = wire::offsets_between(asked.from, {}, start);
+      item.has_deleted = true;
+    }
     asked.from = std::max(asked.from, start);
     count.first = std::max(count.first.value_or(asked.from), start);
     while (asked.from < item.end) {

@@ -149,7 +149,8 @@ Result<void> AdminCore::count_lag(const std::vector<wire::GroupState>& groups, c
       lag.end = static_cast<int64_t>(count->end.value);
       lag.lag = static_cast<int64_t>(count->records);
       if (count->age_ms > 0) lag.oldest_unread = milliseconds(count->age_ms);
-      if (lag.committed) lag.expired = static_cast<int64_t>(count->deleted);
+      if (count->has_deleted)
+        lag.expired = lag.committed ? static_cast<int64_t>(count->deleted) : 0;
     }
   }
   return counted;

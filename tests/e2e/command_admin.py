@@ -151,7 +151,7 @@ def test_connections_and_members_are_named_until_they_leave(k):
 
     c.require(("kafka", "app\x1b[31m", "127.0.0.1") in clients(), clients())
     holds(text(k, "connection", "list"), "app\\x1b[31m")
-    holds(text(k, "group", "members", "watchers"), "app\\x1b[31m", "127.0.0.1")
+    holds(text(k, "group", "describe", "watchers"), "app\\x1b[31m", "127.0.0.1")
     c.require(any(one["protocol"] == "native" for one in web.api(k, 1, "connections")["connections"]), "none")
     consumer.commit(asynchronous=False)
     text(k, "offsets", "delete", "watchers", "watched", "--yes", code=6)
@@ -200,7 +200,7 @@ def test_a_secure_cluster_is_surveyed_within_the_rights_and_its_bundle_has_no_se
         secure.create_user(k, "other", "read --topic elsewhere")
         c.same([one["user"] for one in k.json("acl", "list", "--topic", "team.orders")], ["viewer"])
         viewer = ("--key-file", k.path("viewer.key"))
-        c.same([(one["group"], one["lag"]) for one in k.json(*viewer, "group", "list")], [("billing", None)])
+        c.same([(one["lag"], one["expired"]) for one in k.json(*viewer, "group", "list")], [(None, None)])
         c.require("effective_settings" not in k.json(*viewer, "topic", "describe", "team.orders"), "shown")
         holds(text(k, *viewer, "cluster", "info"), "team.orders")
         for words in (("topic", "export"), ("cluster", "config", "list")):

@@ -159,7 +159,7 @@ export async function topic(query, name) {
 
 const UNREAD_COLUMNS = [
   ["Oldest unread", row => duration(row.oldest_unread_ms), "number"],
-  ["Expired unread", row => row.expired ? badge("warn", count(row.expired)) : "0", "number"],
+  ["Expired unread", row => row.expired ? badge("warn", count(row.expired)) : count(row.expired), "number"],
 ];
 
 function groupTable(found, options) {

@@ -304,7 +304,7 @@ struct PartitionLag {
   /// The time since the oldest unread record was appended. Nothing without lag, and if not known.
   std::optional<milliseconds> oldest_unread = {};
   /// The offsets between `committed` and the log start: their records were deleted unread.
-  int64_t expired = 0;
+  std::optional<int64_t> expired = {};  ///< nothing without a leader, and from an older one
 };
 
 struct GroupLag {

@@ -137,7 +137,7 @@ class ClusterOverview {
       worst.push_back({{"group", name}});
       worst.back().update(total.json());
       table.add({"  " + shortened(printable(name), width_ - 40), total.records_text(), total.age(),
-                 std::to_string(total.expired)});
+                 total.expired_text()});
     }
     report_.document["groups"] = {{"count", lags.size()}, {"most_behind", std::move(worst)}};
     add_lines("\n" + (groups.empty() ? counted(lags.size(), "group") + ", no lag" : table.text()));

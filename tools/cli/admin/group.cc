@@ -48,7 +48,8 @@ Result<Exit> list_groups(Invocation& invocation) {
   Table table({"GROUP", "MEMBERS", "GENERATION", "COORDINATOR", "LAG", "OLDEST-UNREAD", "EXPIRED"});
   for (const auto& group : *groups) {
     if (has_topic && !totals.contains(group.name)) continue;
-    LagTotal& total = totals.try_emplace(group.name, LagTotal{0, 0, {}, false}).first->second;
+    LagTotal& total =
+        totals.try_emplace(group.name, LagTotal{0, 0, {}, false, false}).first->second;
     report.document.push_back({{"group", group.name},
                                {"members", group.members.size()},
                                {"generation", group.generation},
@@ -57,7 +58,7 @@ Result<Exit> list_groups(Invocation& invocation) {
     report.names.push_back(group.name);
     table.add({group.name, std::to_string(group.members.size()), std::to_string(group.generation),
                or_dash(group.coordinator), total.records_text(), total.age(),
-               std::to_string(total.expired)});
+               total.expired_text()});
   }
   report.table = table.text();
   invocation.print(report);
@@ -85,15 +86,14 @@ Result<Exit> members(Invocation& invocation) {
   const auto group = lift(client.admin().describe_group(invocation.positionals[0]));
   if (!group.ok()) return explained(invocation, group.error(), "group list");
   Report report{.document = members_of(*group)};
-  Table table({"MEMBER", "INSTANCE", "PARTITIONS", "CLIENT", "HOST"});
+  Table table({"MEMBER", "INSTANCE", "PARTITIONS"});
   for (const auto& member : group->members) {
     std::string partitions;
     for (const TopicPartition& where : member.partitions) {
       partitions += (partitions.empty() ? "" : " ") + name_of(where);
     }
     table.add({member.id, member.instance.empty() ? "-" : member.instance,
-               partitions.empty() ? "-" : partitions, text_or_dash(member.client_id),
-               text_or_dash(member.host)});
+               partitions.empty() ? "-" : partitions});
     report.names.push_back(member.id);
   }
   report.table = table.text();
@@ -126,8 +126,8 @@ Result<Exit> describe_group(Invocation& invocation) {
     partitions.back().update(own.json());
     report.names.push_back(name_of(where));
     table.add({name_of(where), or_dash(row.committed), or_dash(row.end), or_dash(row.lag),
-               row.member.empty() ? "-" : row.member, own.age(), std::to_string(row.expired),
-               text_or_dash(by_id[row.member].client_id), text_or_dash(by_id[row.member].host)});
+               row.member.empty() ? "-" : row.member, own.age(), own.expired_text(),
+               dash_if_empty(by_id[row.member].client_id), dash_if_empty(by_id[row.member].host)});
   }
   report.document = {{"group", group->name},
                      {"generation", group->generation},
@@ -138,7 +138,7 @@ Result<Exit> describe_group(Invocation& invocation) {
                  std::to_string(group->generation) + "\n" + table.text();
   report.document.update(total.json());
   report.table += "total lag " + total.records_text() + ", oldest unread " + total.age() +
-                  ", expired unread " + std::to_string(total.expired) + "\n";
+                  ", expired unread " + total.expired_text() + "\n";
   invocation.print(report);
   return Exit::kDone;
 }
