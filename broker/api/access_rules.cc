@@ -87,8 +87,13 @@ class AccessRules {
     return on_topic(Operation::kAlterConfigs, request.name);
   }
   Result<void> check(const wire::DescribeSettingsRequest& request) {
+    if (!request.set_defaults.empty() || !request.unset_defaults.empty())
+      TRY(on_cluster(Operation::kDescribeConfigs));
     for (const auto& item : request.items) {
-      if (item.is_new) continue;
+      if (item.is_new &&
+          (authorizer_.allows(principal_, Access::cluster(Operation::kCreate)) ||
+           authorizer_.allows(principal_, Access::topic(Operation::kCreate, item.topic))))
+        continue;
       TRY(item.topic.empty() ? on_cluster(Operation::kDescribeConfigs)
                              : on_topic(Operation::kDescribeConfigs, item.topic));
     }

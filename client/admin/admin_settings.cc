@@ -91,6 +91,11 @@ Result<std::vector<TopicSetting>> AdminCore::describe_settings(const std::string
   if (!topic.empty()) {
     const auto known = metadata({.topics = {topic}, .complete = true});
     if (!known.ok()) return known.error();
+    // A denied request would be audited, although the caller may only have tried.
+    if (known->topics.empty() || known->topics.front().error) return no_topic(topic, *known);
+    if (known->topics.front().hides_settings)
+      return public_error(strandlog::Code::kDenied,
+                          "this user has no describe-configs permission on topic " + topic);
     port_.require_catalog(known->catalog_index);
   }
   const auto items = ask_settings({{{topic}}});

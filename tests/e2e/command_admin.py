@@ -207,6 +207,10 @@ def test_a_secure_cluster_is_surveyed_within_the_rights_and_its_bundle_has_no_se
             text(k, *viewer, *words, code=5)
         text(k, "--key-file", k.path("other.key"), "connection", "list", code=5)
 
+        secure.create_user(k, "writer", "write --topic team.orders")
+        denials = sum(k.counters(broker).get("requests_denied_total", 0) for broker in (1, 2, 3))
+        web.produce(k, "team.orders", b"no key\n", "--key-file", k.path("writer.key"))
+        c.same(sum(k.counters(broker).get("requests_denied_total", 0) for broker in (1, 2, 3)), denials)
         secure.create_user(k, "tuner", "alter-configs --cluster")
         change = ("cluster", "config", "set", "retention.ms=1s")
         holds(text(k, "--key-file", k.path("tuner.key"), *change, code=2), "topics that this user cannot see")
@@ -225,7 +229,7 @@ def test_a_secure_cluster_is_surveyed_within_the_rights_and_its_bundle_has_no_se
         k.on_cluster("health", "--wait")
         k.on_cluster("debug", "bundle", k.path("whole.json"))
         whole = json.loads(pathlib.Path(k.path("whole.json")).read_text())
-        c.same((len(whole["status"]), whole["groups"][0]["lag"]), (3, 1))
+        c.same((len(whole["status"]), whole["groups"][0]["lag"]), (3, 2))
 
 
 def test_the_console_estimates_a_change_and_shows_defaults_lag_and_connections():

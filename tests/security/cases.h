@@ -219,7 +219,8 @@ class Cases {
   }
   List<wire::DescribeSettingsRequest> of(Type<wire::DescribeSettingsRequest>) const {
     return {{{{{""}}}, {cluster(kDescribeConfigs)}},
-            {{{{kSecretTopic}}}, {topic(kDescribeConfigs)}}};
+            {{{{kSecretTopic}}}, {topic(kDescribeConfigs)}},
+            {{{}, {}, {"retention.ms"}}, {cluster(kDescribeConfigs)}}};
   }
   List<wire::AlterAccessRequest> of(Type<wire::AlterAccessRequest>) const {
     return {{{{.users = {{wire::UserChange::Action::kCreate, {"new-1", {}, {}, true}}}}},

@@ -33,6 +33,13 @@ Result<Exit> export_topics(Invocation& invocation) {
                                          {"settings", std::move(settings)}});
     report.names.push_back(one.name);
   }
+  if (!topics.empty() && invocation.values.has("key-file")) {
+    const auto probe = client.admin().describe_settings(topics.front().name);
+    if (!probe.ok() && probe.error().code == client::Code::kUnsupported)
+      print_warning(
+          "brokers before version 0.5 silently leave out the settings of topics on which this user "
+          "has no describe-configs permission");
+  }
   report.table = topic_file_text(topics);
   invocation.print(report);
   return Exit::kDone;
