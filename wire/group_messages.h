@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -121,6 +122,12 @@ struct GroupState {
   const std::vector<std::string>& topics_of(size_t member) const {
     const bool is_shared = member < topics_as.size() && topics_as[member] < members.size();
     return members.at(is_shared ? topics_as[member] : member).topics;
+  }
+  std::set<std::string> subscribed_topics() const {
+    std::set<std::string> topics;
+    for (const GroupMember& member : members)
+      topics.insert(member.topics.begin(), member.topics.end());
+    return topics;
   }
   /// Makes a response small: lists equal subscriptions once, and drops the classic members' bytes.
   void share_topics();

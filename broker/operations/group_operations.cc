@@ -49,7 +49,7 @@ Async<std::vector<MovedOffset>> reset_offsets(const Router& router, OffsetReset 
   AWAIT_ASSIGN(const auto before, answer_of<wire::DescribeGroupsAnswer>(
                                       router.call_coordinator(reset.group, describing, limits)));
   if (before.groups.empty()) co_return missing;
-  if (!before.groups.front().members.empty()) co_return active;
+  if (!before.groups.front().members.empty() && !reset.deletes) co_return active;
 
   Committed committed;
   for (const wire::CommittedOffset& one : before.groups.front().offsets) {
@@ -61,6 +61,12 @@ Async<std::vector<MovedOffset>> reset_offsets(const Router& router, OffsetReset 
     std::erase_if(reset.partitions, [&](const auto& one) { return !committed.contains(one); });
   if (reset.partitions.empty())
     co_return Error{Code::kNotFound, "the group has no committed offset there"};
+  const std::set<std::string> read = before.groups.front().subscribed_topics();
+  if (std::ranges::any_of(reset.partitions, [&](const wire::TopicPartition& one) {
+        const CatalogTopic* topic = router.catalog().topic(one.topic);
+        return topic != nullptr && read.contains(topic->name);
+      }))
+    co_return active;
 
   wire::CommitOffsetsRequest request;
   request.commit.group = reset.group;

@@ -22,7 +22,8 @@ struct MovedOffset {
   std::optional<Offset> previous;
   std::optional<Offset> offset;
 };
-/// kNotFound if the group does not exist, and kConflict while it has members.
+/// kNotFound if the group does not exist, and kConflict while it has members. Offsets of
+/// a topic that no member reads can still be deleted.
 Async<std::vector<MovedOffset>> reset_offsets(const Router& router, OffsetReset reset,
                                               RouteLimits limits);
 

@@ -175,9 +175,7 @@ Result<void> AdminCore::delete_offsets(const std::string& group,
                                        const std::vector<TopicPartition>& partitions) {
   const auto state = group_state(group);
   if (!state.ok()) return state.error();
-  std::set<std::string> read;
-  for (const wire::GroupMember& member : state->members)
-    read.insert(member.topics.begin(), member.topics.end());
+  const std::set<std::string> read = state->subscribed_topics();
   std::map<TopicPartition, int64_t> offsets;
   for (const TopicPartition& where : partitions) {
     if (read.contains(where.topic))

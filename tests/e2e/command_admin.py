@@ -139,6 +139,9 @@ def test_offsets_are_shifted_and_deleted_alike_by_the_command_and_the_api(k):
 
 def test_connections_and_members_are_named_until_they_leave(k):
     filled(k, "watched", 1)
+    for topic in ("unwatched", "forgotten"):
+        k.on_cluster("topic", "create", topic)
+        k.on_cluster("offsets", "set", "watchers", topic, "--to", "start", "--yes")
     settings = {"bootstrap.servers": k.kafka_servers, "group.id": "watchers", "client.id": "app\x1b[31m"}
     consumer = confluent_kafka.Consumer(settings | {"auto.offset.reset": "earliest"})
     consumer.subscribe(["watched"])
@@ -154,7 +157,12 @@ def test_connections_and_members_are_named_until_they_leave(k):
     holds(text(k, "group", "describe", "watchers"), "app\\x1b[31m", "127.0.0.1")
     c.require(any(one["protocol"] == "native" for one in web.api(k, 1, "connections")["connections"]), "none")
     consumer.commit(asynchronous=False)
-    text(k, "offsets", "delete", "watchers", "watched", "--yes", code=6)
+    for option in ("--dry-run", "--yes"):
+        text(k, "offsets", "delete", "watchers", "watched", option, code=6)
+    web.post(k, 1, "groups/watchers/offsets", {"topic": "watched", "delete": True}, status=409)
+    k.on_cluster("offsets", "delete", "watchers", "unwatched", "--yes")
+    web.post(k, 1, "groups/watchers/offsets", {"topic": "forgotten", "delete": True})
+    c.same([one["topic"] for one in k.json("offsets", "get", "watchers")], ["watched"])
     consumer.close()
     tail.kill()
     c.wait_for("only the command is left", lambda: len(k.json("connection", "list")) == 3)

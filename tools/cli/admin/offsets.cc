@@ -164,13 +164,29 @@ Result<Exit> set_offsets(Invocation& invocation) {
   return change(invocation, admin, *offsets);
 }
 
+/// As Admin::delete_offsets() does.
+Result<void> check_unread(client::Admin& admin, const std::string& name, const Offsets& offsets) {
+  ASSIGN(const auto group, lift(admin.describe_group(name)));
+  for (const auto& member : group.members) {
+    for (const std::string& topic : member.topics) {
+      const auto first = offsets.lower_bound({topic, 0});
+      if (first == offsets.end() || first->first.topic != topic) continue;
+      return Error{Code::kConflict, "a member of the group reads " + topic +
+                                        ": stop it before you delete these offsets"};
+    }
+  }
+  return {};
+}
+
 Result<Exit> delete_offsets(Invocation& invocation) {
   TRY(check_topic_choice(invocation));
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
   ASSIGN(const Offsets offsets, committed_offsets(invocation, admin));
   const bool dry_run = !invocation.values.flag("yes");
-  if (!dry_run) {
+  if (dry_run) {
+    TRY(check_unread(admin, invocation.positionals[0], offsets));
+  } else {
     const auto done = lift(admin.delete_offsets(invocation.positionals[0], partitions_in(offsets)));
     if (!done.ok()) return explained(invocation, done.error(), "group list");
   }
