@@ -99,6 +99,8 @@ def test_records_of_aborted_and_open_transactions_are_marked():
         browser.shows("3 found")
         values = browser.column(5)
         c.require(values == ["pending transaction x", "x", "aborted transaction x"], values)
+        browser.press("Download")
+        c.same(browser.downloaded("t.jsonl").count(b"\n"), 1)
 
 
 def log_in(browser, k, user):
