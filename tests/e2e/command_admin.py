@@ -186,6 +186,9 @@ def test_a_profile_selects_its_cluster_and_refuses_another(k):
         del here.env["STRANDLOG_SERVERS"]
         brokers("--profile", "big", "-s", here.servers, code=6)
         c.same(brokers("-s", here.servers), 1)
+        for command in (("profile", "show"), ("cluster", "info")):
+            shown = here.run("-s", here.servers, *command).stdout
+            c.require(b"cluster-id" not in shown and b", profile" not in shown, shown)
         here.run("profile", "create", "down", "-s", "127.0.0.1:1", "--cluster-id", "x", "--timeout", "1s")
         here.run("--profile", "down", "status", here.servers)
         brokers("--profile", "bgi", code=3)

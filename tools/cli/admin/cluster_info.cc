@@ -39,8 +39,9 @@ class ClusterOverview {
     report_.document = {{"cluster", cluster->cluster},
                         {"profile", invocation_.profile},
                         {"controller", has_controller ? Json(cluster->catalog_leader) : Json()}};
+    const bool names_profile = invocation_.profile != "default" && !invocation_.bypasses_profile();
     add_lines("cluster " + cluster->cluster +
-              (invocation_.profile != "default" ? ", profile " + invocation_.profile : ""));
+              (names_profile ? ", profile " + invocation_.profile : ""));
     add_part("health", add_health(has_controller ? "controller: broker " +
                                                        std::to_string(cluster->catalog_leader)
                                                  : "no controller"));

@@ -138,6 +138,11 @@ Result<Exit> show_profile(Invocation& invocation) {
   for (const Option& option : stored_options()) {
     const OptionValue* value = invocation.values.find(option.name);
     if (value == nullptr) continue;
+    if (option.name == "cluster-id" && value->origin == Origin::kFile &&
+        invocation.bypasses_profile()) {
+      invocation.note("with -s, the profile's cluster-id is checked only if you add --profile");
+      continue;
+    }
     settings.push_back(
         {{"name", option.name}, {"value", comma_separated(*value)}, {"origin", value->where}});
     table.add({option.name, comma_separated(*value), value->where});

@@ -319,13 +319,14 @@ Result<std::vector<std::string>> Invocation::broker_addresses() const {
   return addresses;
 }
 
+bool Invocation::bypasses_profile() const {
+  return values.origin("server") == Origin::kFlag && values.origin("profile") != Origin::kFlag;
+}
+
 // The client stays with the cluster that has responded first.
 Result<void> Invocation::check_cluster_id(client::Client& client) const {
   const OptionValue* wanted = values.find("cluster-id");
-  const bool is_for_other_servers = wanted != nullptr && wanted->origin == Origin::kFile &&
-                                    values.origin("server") == Origin::kFlag &&
-                                    values.origin("profile") != Origin::kFlag;
-  if (wanted == nullptr || is_for_other_servers) return {};
+  if (wanted == nullptr || (wanted->origin == Origin::kFile && bypasses_profile())) return {};
   const auto cluster = lift(client.admin().describe_cluster());
   if (!cluster.ok() && cluster.error().code == Code::kBlank) return {};
   if (!cluster.ok())

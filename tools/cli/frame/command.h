@@ -90,6 +90,8 @@ struct Invocation {
   Result<client::Client> connect() const;
   /// kWrongIdentity unless the cluster has the ID of --cluster-id. connect() calls it.
   Result<void> check_cluster_id(client::Client& client) const;
+  /// -s without --profile: the brokers may belong to another cluster than the profile's.
+  bool bypasses_profile() const;
   void print(const Report& report) const;
 };
 
