@@ -110,6 +110,15 @@ def test_a_group_shows_what_it_has_not_read_and_what_expired_unread(k):
     c.same(k.json("cluster", "info")["groups"]["most_behind"][0]["expired"], 300)
 
 
+def test_a_pipe_gets_whole_names_in_aligned_columns(k):
+    group = "größer" * 20
+    filled(k, "wide", 1000)
+    k.on_cluster("offsets", "set", group, "wide", "--to", "start", "--yes")
+    head, row = text(k, "group", "list", "--topic", "wide").splitlines()
+    c.same(head.index("MEMBERS"), row.index("0"))
+    holds(text(k, "cluster", "info"), group)
+
+
 def test_offsets_are_shifted_and_deleted_alike_by_the_command_and_the_api(k):
     filled(k, "first", 10)
     filled(k, "second", 3)

@@ -29,7 +29,9 @@ std::string shortened(const std::string& text, size_t width) {
 class ClusterOverview {
  public:
   ClusterOverview(const Invocation& invocation, client::Admin& admin)
-      : invocation_(invocation), admin_(admin), width_(terminal_width(STDOUT_FILENO)) {}
+      : invocation_(invocation),
+        admin_(admin),
+        width_(isatty(STDOUT_FILENO) != 0 ? terminal_width(STDOUT_FILENO) : SIZE_MAX) {}
 
   Result<Report> make() && {
     auto cluster = lift(admin_.describe_cluster());

@@ -106,17 +106,21 @@ void Table::add(std::vector<std::string> row) {
 }
 
 std::string Table::text() const {
+  const auto characters = [](const std::string& cell) {
+    return static_cast<size_t>(
+        std::ranges::count_if(cell, [](char byte) { return (byte & 0xc0) != 0x80; }));
+  };
   std::vector<size_t> widths;
   for (const auto& row : rows_) {
     widths.resize(std::max(widths.size(), row.size()));
-    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], characters(row[i]));
   }
   std::string out;
   for (const auto& row : rows_) {
     std::string line;
     for (size_t i = 0; i < row.size(); ++i) {
       line += row[i];
-      if (i + 1 < row.size()) line += std::string(widths[i] - row[i].size() + 2, ' ');
+      if (i + 1 < row.size()) line += std::string(widths[i] - characters(row[i]) + 2, ' ');
     }
     out += line + "\n";
   }
