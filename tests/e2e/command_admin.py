@@ -146,6 +146,19 @@ def test_offsets_are_shifted_and_deleted_alike_by_the_command_and_the_api(k):
     text(k, "offsets", "set", "by-command", "--to", "end", "--yes", code=2)
 
 
+def test_a_shift_over_a_marker_says_that_it_skips_no_record(k):
+    k.on_cluster("topic", "create", "marked")
+    producer = confluent_kafka.Producer({"bootstrap.servers": k.kafka_servers, "transactional.id": "x"})
+    producer.init_transactions(c.DEADLINE)
+    for _ in range(2):
+        producer.begin_transaction()
+        producer.produce("marked", "x")
+        producer.commit_transaction(c.DEADLINE)
+    k.on_cluster("offsets", "set", "skipper", "marked", "--to", "start", "--yes")
+    shift = ("offsets", "set", "skipper", "marked", "--shift-by", "1", "--yes")
+    c.same(["skips no record in marked/0" in text(k, *shift) for _ in range(2)], [False, True])
+
+
 def test_connections_and_members_are_named_until_they_leave(k):
     filled(k, "watched", 1)
     for topic in ("unwatched", "forgotten"):

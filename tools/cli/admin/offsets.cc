@@ -6,6 +6,7 @@
 #include "base/printable.h"
 #include "base/text_file.h"
 #include "tools/cli/frame/ask.h"
+#include "tools/cli/frame/last_records.h"
 #include "tools/cli/frame/time_text.h"
 
 namespace strandlog::tools {
@@ -117,19 +118,40 @@ Result<void> check_topic_choice(const Invocation& invocation) {
   return Error{Code::kInvalidArgument, "--all-topics cannot be used with a TOPIC or -p"};
 }
 
+/// A shift counts offsets, as in Kafka. Markers, aborted records and compaction leave empty ones.
+void warn_of_empty_shifts(const Invocation& invocation, client::Client& client,
+                          const std::map<TopicPartition, client::Ends>& skipped) {
+  auto consumer = client.consumer({});
+  if (!consumer.ok()) return;
+  const auto empty = find_empty_ranges(*consumer, skipped);
+  if (!empty.ok() || empty->empty()) return;
+  const TopicPartition& first = *empty->begin();
+  print_warning(
+      "the shift skips no record in " +
+      (empty->size() > 1 ? counted(empty->size(), "partition") : name_of(first)) +
+      ", because those offsets hold none\n  the next record's offset: strandlog consume " +
+      first.topic + " -p " + std::to_string(first.partition) +
+      " --from group:" + invocation.positionals[0] + " -n 1 -f '%o\\n'");
+}
+
 Result<Exit> shift_offsets(Invocation& invocation) {
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
   ASSIGN(Offsets offsets, committed_offsets(invocation, admin));
   ASSIGN(const auto ends, log_ends(client, partitions_in(offsets)));
+  constexpr int64_t kMaxCheckedShift = 100;
+  std::map<TopicPartition, client::Ends> skipped;
   size_t limited = 0;
   for (auto& [where, offset] : offsets) {
     const auto [start, end] = ends.at(where);
     const int64_t by = invocation.values.integer("shift-by");
     const int64_t allowed = std::clamp(by, start - offset, std::max(start, end) - offset);
     limited += allowed != by ? 1 : 0;
+    if (allowed > 0 && allowed <= kMaxCheckedShift && offset >= start)
+      skipped[where] = {offset, offset + allowed};
     offset += allowed;
   }
+  if (!skipped.empty()) warn_of_empty_shifts(invocation, client, skipped);
   if (limited > 0)
     invocation.note("the shift stops at the start or end of " + counted(limited, "partition"));
   return change(invocation, admin, offsets);

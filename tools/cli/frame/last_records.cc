@@ -98,4 +98,16 @@ Result<std::set<client::TopicPartition>> find_offsets_in_gaps(client::Consumer& 
   return in_gaps;
 }
 
+Result<std::set<client::TopicPartition>> find_empty_ranges(
+    client::Consumer& consumer, const std::map<client::TopicPartition, client::Ends>& ranges) {
+  BackwardSearches searches;
+  for (const auto& [where, range] : ranges) searches[where] = {range.start, range.end, 1};
+  TRY(read_ranges(consumer, searches));
+  std::set<client::TopicPartition> empty;
+  for (const auto& [where, search] : searches) {
+    if (search.found.empty() && !search.has_failed) empty.insert(where);
+  }
+  return empty;
+}
+
 }  // namespace strandlog::tools

@@ -20,4 +20,9 @@ Result<Offsets> find_last_records(client::Consumer& consumer,
 Result<std::set<client::TopicPartition>> find_offsets_in_gaps(client::Consumer& consumer,
                                                               const Offsets& offsets);
 
+/// The partitions in which the consumer delivers no record from `start` to `end`. It reads those
+/// ranges, and changes the consumer's assignment.
+Result<std::set<client::TopicPartition>> find_empty_ranges(
+    client::Consumer& consumer, const std::map<client::TopicPartition, client::Ends>& ranges);
+
 }  // namespace strandlog::tools
