@@ -57,5 +57,13 @@ TEST(FieldMatcher, FindsRandomJsonInEveryLayout) {
   }
 }
 
+TEST(FieldMatcher, FindsAFieldByItsStringInJsonLines) {
+  const std::string bytes("\0\0\x12\x67", 4);
+  EXPECT_TRUE(finds(R"(\u0000\u0000\u0012g)", bytes));
+  EXPECT_TRUE(finds(R"("\u0000\u0000\u0012g")", bytes));
+  EXPECT_FALSE(finds(R"(\u0000\u0012g)", bytes));
+  EXPECT_TRUE(finds(R"(e\nt)", "one\ntwo", false));
+}
+
 }  // namespace
 }  // namespace strandlog::decoding

@@ -69,6 +69,15 @@ std::optional<std::string> bytes_of_hex(std::string_view text) {
   return bytes;
 }
 
+/// A field as JSON lines show it, with or without the quotes.
+std::optional<std::string> bytes_of_json_string(const std::string& text) {
+  if (text.find('\\') == std::string::npos) return std::nullopt;
+  auto parsed =
+      nlohmann::json::parse(text.starts_with('"') ? text : '"' + text + '"', nullptr, false);
+  if (!parsed.is_string()) return std::nullopt;
+  return parsed.get<std::string>();
+}
+
 }  // namespace
 
 // Small integers and many Avro records are valid UTF-8.
@@ -112,7 +121,10 @@ std::string ShownField::printed_field(std::string_view bytes,
 }
 
 FieldMatcher::FieldMatcher(std::string text, bool is_exact)
-    : text_(std::move(text)), is_exact_(is_exact), from_hex_(bytes_of_hex(text_)) {
+    : text_(std::move(text)),
+      is_exact_(is_exact),
+      from_hex_(bytes_of_hex(text_)),
+      from_json_(bytes_of_json_string(text_)) {
   if (auto bytes = from_base64(text_); bytes.ok()) from_base64_ = std::move(*bytes);
   if (text_.find_first_of("\"{}[]") == std::string::npos) return;
   as_json_.push_back(json_tokens(text_));
@@ -142,7 +154,7 @@ bool FieldMatcher::matches_binary(const ShownField& field) const {
 }
 
 bool FieldMatcher::matches(ShownField& field) const {
-  if (has(field.bytes(), text_)) return true;
+  if (has(field.bytes(), text_) || (from_json_ && has(field.bytes(), *from_json_))) return true;
   if (field.is_text() ? matches_text(field.bytes()) : matches_binary(field)) return true;
   // Framed JSON is binary, and can be searched without a registry.
   if (!is_exact_ && !as_json_.empty() && schema_id_of(field.bytes()) && matches_text(field.bytes()))

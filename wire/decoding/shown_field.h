@@ -65,7 +65,7 @@ class FieldMatcher {
   bool is_exact_;
   /// The text as JSON without blanks and escapes. A part of JSON can begin inside a string.
   std::vector<std::string> as_json_;
-  std::optional<std::string> from_hex_, from_base64_;
+  std::optional<std::string> from_hex_, from_json_, from_base64_;
 };
 
 }  // namespace strandlog::decoding
