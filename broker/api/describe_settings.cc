@@ -40,7 +40,11 @@ bool releases_retention(const CatalogTopic& topic, const AskedSettings& asked) {
 class SettingsView {
  public:
   SettingsView(const Catalog& catalog, const BrokerConfig& config)
-      : catalog_(catalog), config_(config) {}
+      : catalog_(catalog), config_(config) {
+    for (const auto& [queue, topics] : catalog.configs().tables().subscriptions) {
+      for (const auto& [id, subscription] : topics) topics_with_queues_.insert(id);
+    }
+  }
 
   Result<void> change_defaults(const wire::DescribeSettingsRequest& request) {
     const auto note = [&](const std::string& name) -> Result<std::string> {
@@ -121,6 +125,8 @@ class SettingsView {
     }
     item.before = keep_rule(before.with_defaults(own, config_.id));
     item.after = keep_rule(after.with_defaults(new_own, config_.id));
+    item.before.has_queue = item.after.has_queue =
+        topic != nullptr && topics_with_queues_.contains(topic->id);
     if (topic != nullptr && releases_retention(*topic, asked))
       item.before.ms = item.before.bytes = -1;
     const size_t replicas = topic != nullptr ? topic->partitions.front().copies
@@ -155,6 +161,7 @@ class SettingsView {
   const Catalog& catalog_;
   const BrokerConfig& config_;
   wire::ChangeConfigs change_;
+  std::set<TopicId> topics_with_queues_;
   std::set<std::string> changed_defaults_;  ///< by the names of the topic settings
 };
 

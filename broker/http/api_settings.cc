@@ -24,7 +24,8 @@ Result<Json> plan_json(ClusterReader& cluster, const wire::DescribeSettingsReque
                        {"new_value", one.new_value},
                        {"new_source", one.new_origin}});
   uint64_t records = 0, bytes = 0;
-  bool starts_compaction = false, ends_tiering = false;
+  bool starts_compaction = false, ends_tiering = false, waits_for_jobs = false,
+       may_delete_jobs = false;
   for (const broker::PlannedSettings& plan : plans) {
     if (plan.topic.empty()) continue;
     records += plan.loss.records;
@@ -32,6 +33,8 @@ Result<Json> plan_json(ClusterReader& cluster, const wire::DescribeSettingsReque
     unknown_partitions += plan.unknown_partitions;
     starts_compaction |= plan.loss.starts_compaction();
     ends_tiering |= plan.loss.ends_tiering();
+    waits_for_jobs |= plan.loss.waits_for_jobs();
+    may_delete_jobs |= plan.loss.may_delete_jobs();
   }
   return Json{{"dry_run", true},
               {"changes", std::move(changes)},
@@ -40,7 +43,9 @@ Result<Json> plan_json(ClusterReader& cluster, const wire::DescribeSettingsReque
                 {"bytes", bytes},
                 {"unknown_partitions", unknown_partitions},
                 {"starts_compaction", starts_compaction},
-                {"ends_tiering", ends_tiering}}}};
+                {"ends_tiering", ends_tiering},
+                {"waits_for_jobs", waits_for_jobs},
+                {"may_delete_jobs", may_delete_jobs}}}};
 }
 
 }  // namespace

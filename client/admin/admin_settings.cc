@@ -127,8 +127,8 @@ Result<std::vector<SettingsPlan>> AdminCore::plan_settings(
   for (SettingsPlan& plan : plans) {
     if (!losses.contains(plan.topic)) continue;
     const wire::ExpectedLoss& loss = losses.at(plan.topic);
-    plan.loss = {loss.records, loss.bytes, (*unknown)[plan.topic], loss.starts_compaction(),
-                 loss.ends_tiering()};
+    plan.loss = {loss.records,        loss.bytes, (*unknown)[plan.topic], loss.starts_compaction(),
+                 loss.ends_tiering(), false,      loss.waits_for_jobs(),  loss.may_delete_jobs()};
   }
   return plans;
 }
@@ -199,6 +199,8 @@ Result<std::vector<SettingsPlan>> AdminCore::plan_defaults(const DefaultsChange&
     sum.unknown_partitions += plan.loss.unknown_partitions;
     sum.starts_compaction |= plan.loss.starts_compaction;
     sum.ends_tiering |= plan.loss.ends_tiering;
+    sum.waits_for_jobs |= plan.loss.waits_for_jobs;
+    sum.may_delete_jobs |= plan.loss.may_delete_jobs;
   }
   plans->front().loss = sum;
   return plans;

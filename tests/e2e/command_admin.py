@@ -59,6 +59,19 @@ def test_a_change_of_retention_is_estimated_alike_by_the_command_and_the_api(k):
     holds(text(k, *change), "warning: retention.ms=1 has no unit", "topic set aging --unset retention.ms")
 
 
+def test_an_estimate_says_what_becomes_of_the_jobs_of_a_queue(k):
+    k.on_cluster("topic", "create", "jobs")
+    k.on_cluster("queue", "create", "mail", "--topic", "jobs")
+    web.produce(k, "jobs", b"job\n" * 20)
+    old = ("topic", "set", "jobs", "retention.ms=1ms", "--dry-run")
+    c.wait_for("the jobs are old", lambda: "waits for the unfinished jobs" in text(k, *old))
+    c.same(k.json(*old)["loss"]["may_delete_jobs"], False)
+    for name, value in (("retention.bytes", "0"), ("cleanup.policy", "compact")):
+        holds(text(k, "topic", "set", "jobs", f"{name}={value}", "--dry-run"), "can delete unfinished jobs")
+        body = {"settings": {name: value}, "dry_run": True}
+        c.same(web.post(k, 1, "topics/jobs/settings", body)["loss"]["may_delete_jobs"], True)
+
+
 def test_defaults_apply_to_the_topics_that_do_not_set_them():
     with c.Cluster(3, SETTINGS | {"retention.bytes": "1GiB"}) as k:
         filled(k, "inherits", 30)

@@ -359,7 +359,7 @@ std::vector<Answer> sample_answers() {
                                "",
                                {{"a", "1", "file", "2", "topic", false, "log.a"}},
                                {7, -1, true, false},
-                               {-1, 9, false, true}}}},
+                               {-1, 9, false, true, 1, 2, true}}}},
       QueueFetchAnswer{
           {{where(1), not_leader(), not_leader(), {{{kBig}, 2, 3}}, 4, true, {{{5}}}}, {}},
           6,

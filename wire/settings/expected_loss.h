@@ -29,6 +29,11 @@ struct ExpectedLoss {
             after.tombstone_ms < before.tombstone_ms);
   }
   bool ends_tiering() const { return before.is_tiered && !after.is_tiered; }
+  /// Some of the counted records stay until a queue has finished their jobs.
+  bool waits_for_jobs() const { return after.has_queue && records > 0 && shortens_age(); }
+  bool may_delete_jobs() const {
+    return after.has_queue && (starts_compaction() || (records > 0 && shortens_size()));
+  }
   /// Records that were appended before this time are too old. 0: none are.
   int64_t cutoff_ms(int64_t now_ms) const {
     return shortens_age() && after.ms < now_ms ? now_ms - after.ms : 0;

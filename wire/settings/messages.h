@@ -36,6 +36,7 @@ struct KeepRule {
   bool compacts = false;
   bool is_tiered = false;
   int64_t compaction_lag_ms = 0, tombstone_ms = 0;  ///< how long compaction spares a record
+  bool has_queue = false;  ///< retention.ms then waits for unfinished jobs, but no other rule does
   bool operator==(const KeepRule&) const = default;
 };
 

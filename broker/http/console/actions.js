@@ -40,11 +40,14 @@ export const createTopic = () => action({
   },
 });
 
-function lossNotes({records, bytes: size, unknown_partitions, starts_compaction, ends_tiering, may_hide_topics}) {
+function lossNotes({records, bytes: size, unknown_partitions, starts_compaction, ends_tiering, may_hide_topics,
+                    waits_for_jobs, may_delete_jobs}) {
   return [
     records > 0 && `About ${count(records)} records (${bytes(size)}) would be deleted permanently.`,
     unknown_partitions > 0 && `${count(unknown_partitions)} partitions could not be looked at, and may lose records.`,
-    starts_compaction && "Compaction would delete replaced records or tombstones that are kept now.",
+    starts_compaction && "Compaction would delete replaced records or tombstones that are kept now, and need a key in each record.",
+    waits_for_jobs && "A queue keeps the records of its unfinished jobs beyond retention.ms.",
+    may_delete_jobs && "Unfinished jobs of a queue could be deleted.",
     may_hide_topics && "Topics that you cannot see may lose records.",
     ends_tiering && "The records that are only in the archive would be deleted.",
   ].filter(Boolean).map(text => el("p", {}, badge("warn", "warning"), " ", text));

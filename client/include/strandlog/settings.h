@@ -33,8 +33,10 @@ struct ExpectedLoss {
   uint32_t unknown_partitions = 0;  ///< that could not be looked at, and are not counted
   bool starts_compaction = false;   ///< it removes records that are not counted here
   bool ends_tiering = false;        ///< so does this, in the archive
-  bool may_hide_topics =
-      false;  ///< of the defaults: topics that the user cannot see are not counted
+  /// Of the defaults: topics that the user cannot see are not counted.
+  bool may_hide_topics = false;
+  bool waits_for_jobs = false;   ///< counted records stay until a queue has finished their jobs
+  bool may_delete_jobs = false;  ///< unfinished jobs of a queue can be among the deleted records
 
   bool is_none() const {
     return records == 0 && unknown_partitions == 0 && !starts_compaction && !ends_tiering &&

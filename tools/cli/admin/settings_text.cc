@@ -91,6 +91,8 @@ Json plan_json(const client::SettingsPlan& plan) {
             {"unknown_partitions", plan.loss.unknown_partitions},
             {"starts_compaction", plan.loss.starts_compaction},
             {"ends_tiering", plan.loss.ends_tiering},
+            {"waits_for_jobs", plan.loss.waits_for_jobs},
+            {"may_delete_jobs", plan.loss.may_delete_jobs},
             {"may_hide_topics", plan.loss.may_hide_topics}}}};
 }
 
@@ -112,7 +114,12 @@ std::string loss_text(const client::ExpectedLoss& loss, const std::string& inden
     text += indent + "this may delete records in " + counted(loss.unknown_partitions, "partition") +
             " that could not be looked at\n";
   if (loss.starts_compaction)
-    text += indent + "compaction deletes replaced records or tombstones that are kept now\n";
+    text += indent +
+            "compaction deletes replaced records or tombstones that are kept now, and needs a key "
+            "in each record\n";
+  if (loss.waits_for_jobs)
+    text += indent + "retention.ms waits for the unfinished jobs of a queue\n";
+  if (loss.may_delete_jobs) text += indent + "this can delete unfinished jobs of a queue\n";
   if (loss.ends_tiering) text += indent + "this deletes the records that are only in the archive\n";
   if (loss.may_hide_topics)
     text += indent + "this may delete records in topics that this user cannot see\n";
