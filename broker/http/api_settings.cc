@@ -3,6 +3,7 @@
 #include "broker/api/topic_configs.h"
 #include "broker/http/api.h"
 #include "broker/operations/settings_operations.h"
+#include "wire/settings/units.h"
 
 namespace strandlog::http {
 namespace {
@@ -55,7 +56,7 @@ Result<wire::AlterTopicRequest> settings_in(const Body& body, const std::string&
   ASSIGN(const Body::Pairs settings, body.pairs("settings"));
   for (const auto& [name, value] : settings) {
     if (value) {
-      TRY(broker::add_topic_config(name, *value, change.set));
+      TRY(broker::add_topic_config(name, wire::stored_value(name, *value), change.set));
     } else {
       change.unset.push_back(name);
     }

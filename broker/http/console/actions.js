@@ -2,7 +2,7 @@
 import {post} from "./api.js";
 import {action} from "./dialog.js";
 import {table} from "./table.js";
-import {badge, bytes, count, el, input, muted, pathOf, select} from "./ui.js";
+import {badge, bytes, count, el, input, muted, pathOf, select, settingValue} from "./ui.js";
 
 const textArea = (label, name, rows) => el("label", {}, label, el("textarea", {name, rows, spellcheck: false}));
 const numberOrNone = text => text === "" ? undefined : Number(text);
@@ -64,7 +64,8 @@ export const changeSetting = (topic, {name, value: current}) => action({
     const notes = lossNotes(loss);
     if (notes.length === 0 && /retention|cleanup/.test(name)) notes.push(el("p", {}, "This deletes no record now."));
     return {
-      effect: [summary([["From", current], ["To", value ?? [change.new_value, " ", muted("(the default)")]]]), notes],
+      effect: [summary([["From", settingValue(name, current)],
+                        ["To", [settingValue(name, change.new_value), " ", value ? null : muted("(the default)")]]]), notes],
       apply: () => send(false).then(() => `Changed ${name}.`),
     };
   },

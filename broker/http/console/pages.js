@@ -3,7 +3,7 @@ import {changeSetting, createTopic, produceRecord, resetOffsets} from "./actions
 import {HISTORY_MS, get, rates, sampleBrokers} from "./api.js";
 import {conditionTable} from "./health.js";
 import {table} from "./table.js";
-import {badge, bytes, card, chart, count, duration, el, heading, link, muted, pathOf, tiles, time} from "./ui.js";
+import {badge, bytes, card, chart, count, duration, el, heading, link, muted, pathOf, settingValue, tiles, time} from "./ui.js";
 
 const perSecond = value => `${bytes(value)}/s`;
 const partitionLink = row => link(`${row.topic}/${row.partition}`, "topics", row.topic);
@@ -108,7 +108,7 @@ function settingTable(topic, settings) {
   const rank = setting => setting.source === (topic.topic ? "topic" : "cluster") ? 0 : setting.has_effect ? 1 : 2;
   return table([
     ["Setting", setting => [setting.name, " ", setting.has_effect ? null : badge("no effect")]],
-    ["Value", setting => setting.value],
+    ["Value", setting => settingValue(setting.name, setting.value)],
     ["Set by", setting => setting.source === "default" ? muted("default") : badge(setting.source)],
     ["", setting => topic.internal ? null : changeSetting(topic.topic, setting), "number"],
   ], settings.sort((a, b) => rank(a) - rank(b)), "", {part: "settings"});

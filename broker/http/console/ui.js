@@ -94,6 +94,16 @@ export function duration(milliseconds) {
   return `${Math.floor(milliseconds / size)} ${unit}`;
 }
 
+/** The stored value of a topic setting, and what it amounts to. */
+export function settingValue(name, value) {
+  const number = Number(value);
+  const isUnlimited = number >= 2 ** 63 || (number === -1 && name.startsWith("retention."));
+  const inTime = () => number < 1000 ? `${number} ms` : duration(number);
+  const meaning = isUnlimited ? "unlimited" : !(number > 0) ? null
+    : name.endsWith(".ms") ? inTime() : name.endsWith(".bytes") ? bytes(number) : null;
+  return meaning ? [value, " ", muted(`(${meaning})`)] : value;
+}
+
 export function time(milliseconds) {
   const date = new Date(milliseconds);
   const text = isNaN(date) ? String(milliseconds) : date.toISOString().replace("T", " ");

@@ -16,13 +16,6 @@ std::string readable_value(const client::TopicSetting& setting) {
 
 }  // namespace
 
-std::string stored_value(const std::string& name, const std::string& value) {
-  const auto number = name.ends_with(".ms")      ? parse_duration_ms(value, "ms")
-                      : name.ends_with(".bytes") ? parse_bytes(value)
-                                                 : std::nullopt;
-  return number ? std::to_string(*number) : value;
-}
-
 std::string value_with_unit(const std::string& name, const std::string& value) {
   const int64_t number = parse_decimal<int64_t>(value).value_or(0);
   if (number <= 0 || number == INT64_MAX || !(name.ends_with(".ms") || name.ends_with(".bytes")))

@@ -7,13 +7,13 @@
 
 #include "strandlog/settings.h"
 #include "tools/cli/frame/command.h"
+#include "wire/settings/units.h"
 
 namespace strandlog::tools {
 
 using SettingMap = std::map<std::string, std::string>;
 
-/// The plain number that brokers store for a duration or a size. Any other value stays as it is.
-std::string stored_value(const std::string& name, const std::string& value);
+using wire::stored_value;
 /// The reverse: "7d" for 604800000.
 std::string value_with_unit(const std::string& name, const std::string& value);
 /// A retention that is so short that its unit was probably left out. Empty if it is not.
