@@ -126,6 +126,10 @@ void AnyBroker::on_reply(uint64_t id, Reply reply) {
     return;
   }
   const wire::WireError& error = *reply.answer.error;
+  // During a rolling upgrade, another broker may know the request.
+  const bool is_unknown = error.code == strandlog::Code::kUnsupported &&
+                          error.text.find("unknown request") != std::string::npos;
+  if (is_unknown && ++inquiry.older_brokers < servers_.size()) return on_error(inquiry, error);
   // One of another cluster is where one of this was: the others know more.
   if (!is_retriable(error.code) && error.code != strandlog::Code::kWrongIdentity) {
     bool repeated = inquiry.repeated;

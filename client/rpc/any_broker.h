@@ -68,6 +68,7 @@ class AnyBroker {
     bool is_stale = false;            ///< as the last one said
     bool heard = false;
     bool repeated = false;
+    size_t older_brokers = 0;  ///< responses that did not know the request
   };
 
   void attempt(Time now, uint64_t id, Inquiry& inquiry);

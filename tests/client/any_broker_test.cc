@@ -39,6 +39,22 @@ TEST(AnyBroker, GoesToTheLeaderThatIsNamed) {
   EXPECT_FALSE(tester.repeated);
 }
 
+TEST(AnyBroker, AsksEachBrokerOnceForARequestThatOlderOnesDoNotKnow) {
+  AnyTester tester;
+  for (const uint32_t broker : {1, 2, 3}) tester.world.core.any().learn(address_of(broker));
+  tester.ask(5000);
+  std::set<std::string> asked;
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_EQ(tester.outcome, "pending");
+    Asked next = tester.world.take();
+    asked.insert(next.address);
+    tester.world.refuse(next, {strandlog::Code::kUnsupported, "unknown request 47", {}, {}});
+    tester.world.pass_ms(500);
+  }
+  EXPECT_EQ(asked.size(), 3u);
+  EXPECT_EQ(tester.outcome, code_name(Code::kUnsupported));
+}
+
 TEST(AnyBroker, AsksTheOneItTurnsTo) {
   AnyTester tester;
   tester.world.core.any().turn_to(address_of(3));
