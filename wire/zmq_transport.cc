@@ -128,7 +128,9 @@ class ZmqTransport::Impl {
   LinkId connect(const std::string& address, uint64_t threads);
   std::optional<std::string> peer_host(LinkId link) {
     const IncomingLinks::Entry* entry = incoming_.find(link);
-    if (entry == nullptr || has_lost_socket(*entry)) return std::nullopt;
+    // Without a cookie, the socket was closed before its first request was read.
+    if (entry == nullptr || entry->socket_cookie == 0 || has_lost_socket(*entry))
+      return std::nullopt;
     return peer_host_of(entry->fd);
   }
   bool is_connected(LinkId link) {
