@@ -61,6 +61,14 @@ def test_a_file_applies_to_an_empty_cluster_however_it_is_saved(k):
         c.require("0 to create, 0 to change, 3 unchanged" in apply(k, saved, "--check"), saved)
 
 
+def test_topics_that_were_made_by_hand_export_the_same_file_after_an_apply(k):
+    k.on_cluster("topic", "create", "odd", "-c", "min.cleanable.dirty.ratio=0.10", "-c", "segment.ms=1440m")
+    file = exported(k)
+    with c.Cluster(3) as other:
+        apply(other, file, "--yes")
+        c.same(exported(other), file)
+
+
 def test_drift_is_shown_with_its_loss_and_undone_but_no_topic_is_deleted(k):
     web.produce(k, "orders", b"record\n" * 20)
     k.on_cluster("topic", "create", "by-hand")

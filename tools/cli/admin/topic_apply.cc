@@ -11,22 +11,45 @@
 namespace strandlog::tools {
 namespace {
 
+/// As `apply` stores them, so that a cluster that it has filled exports the same file.
+Result<void> use_usual_spellings(client::Admin& admin,
+                                 std::vector<client::TopicDefinition>& topics) {
+  std::vector<client::TopicChange> same;
+  std::vector<SettingMap*> settings;
+  for (client::TopicDefinition& topic : topics) {
+    std::erase_if(topic.settings, [](const auto& one) { return is_broker_owned(one.first); });
+    if (topic.settings.empty()) continue;
+    same.push_back({topic.name, topic.settings});
+    settings.push_back(&topic.settings);
+  }
+  const auto plans = lift(admin.plan_topic_changes(same));
+  if (!plans.ok()) return plans.error().code == Code::kUnsupported ? Result<void>() : plans.error();
+  for (size_t i = 0; i < plans->size(); ++i) {
+    for (const auto& [before, after] : (*plans)[i].changes)
+      (*settings[i])[after.name] = after.value;
+  }
+  return {};
+}
+
 Result<Exit> export_topics(Invocation& invocation) {
   ASSIGN(const Expression pattern, topic_pattern_of(invocation));
   ASSIGN(auto client, invocation.connect());
-  const auto definitions = lift(client.admin().list_topic_definitions());
+  auto admin = client.admin();
+  auto definitions = lift(admin.list_topic_definitions());
   if (!definitions.ok()) return explained(invocation, definitions.error());
+  std::erase_if(*definitions, [&](const auto& one) {
+    return is_internal_topic(one.name) || !pattern.is_in(one.name);
+  });
+  for (const client::TopicDefinition& one : *definitions) TRY(require_settings(one));
+  if (const auto spelled = use_usual_spellings(admin, *definitions); !spelled.ok())
+    return explained(invocation, spelled.error());
   std::vector<FileTopic> topics;
   Report report{{{"topics", Json::array()}}};
   for (const client::TopicDefinition& one : *definitions) {
-    if (is_internal_topic(one.name) || !pattern.is_in(one.name)) continue;
-    TRY(require_settings(one));
     FileTopic& topic = topics.emplace_back(FileTopic{one.name, 0, one.partitions, one.replication});
     Json settings = Json::object();
-    for (const auto& [name, value] : one.settings) {
-      if (is_broker_owned(name)) continue;
+    for (const auto& [name, value] : one.settings)
       settings[name] = topic.settings[name].text = value_with_unit(name, value);
-    }
     report.document["topics"].push_back({{"name", one.name},
                                          {"partitions", one.partitions},
                                          {"replicas", one.replication},
