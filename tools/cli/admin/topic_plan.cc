@@ -116,7 +116,9 @@ void add_change(Report& report, const TopicPlan::Change& one) {
   };
   add_count("partitions", one.before.partitions, one.change.partitions,
             " (keys may then map to other partitions)");
-  add_count("replicas", one.before.replication, one.replicas, "");
+  add_count(
+      "replicas", one.before.replication, one.replicas,
+      one.replicas < one.before.replication ? " (the topic then survives fewer failures)" : "");
   document.update(plan_json(one.settings));
   report.document["change"].push_back(std::move(document));
   report.table += changes_text(one.settings, "  ") + loss_text(one.settings.loss, "  ");
@@ -168,7 +170,7 @@ Result<TopicPlan> plan_topics(client::Admin& admin, const std::vector<FileTopic>
 }
 
 Report plan_report(const TopicPlan& plan, bool is_dry_run) {
-  constexpr size_t kMaxUnmanagedShown = 20;
+  constexpr size_t kMaxUnmanagedShown = 3;  // more would bury the changes
   Report report{{{"dry_run", is_dry_run},
                  {"create", Json::array()},
                  {"change", Json::array()},
