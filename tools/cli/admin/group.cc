@@ -117,6 +117,8 @@ Result<Exit> describe_group(Invocation& invocation) {
     LagTotal own;
     own.add(row);
     total.add(row);
+    if (row.committed && row.end && *row.committed > *row.end)
+      print_warning("the committed offset of " + name_of(where) + " is beyond the end of its log");
     partitions.push_back({{"topic", where.topic},
                           {"partition", where.partition},
                           {"offset", or_null(row.committed)},
