@@ -46,7 +46,7 @@ def test_described_as_documented():
     t = topic(2, 3)
     produce(t, b"a\nb\n", "-p", "1")
     one = run("topic", "describe", t, "-o", "json").json()
-    same(list(one), ["topic", "settings", "partitions"])
+    same(list(one), ["topic", "settings", "partitions", "effective_settings"])
     p = one["partitions"][1]
     same(list(p), ["partition", "leader", "term", "replicas", "start", "high_watermark", "end",
                    "bytes", "remote_bytes", "local_start"])
@@ -109,7 +109,7 @@ def test_wrong_words_are_named():
     for words, part in (
             (["tpoic", "list"], 'did you mean "topic"'), (["topic", "lst"], 'did you mean "list"'),
             (["topic"], "needs a subcommand"), (["topic", "create"], "needs TOPIC"),
-            (["topic", "list", "more"], 'unexpected argument "more"'),
+            (["topic", "list", "pattern", "more"], 'unexpected argument "more"'),
             (["topic", "create", "x", "--partitons", "3"], 'did you mean "partitions"'),
             (["topic", "create", "x", "-p"], "--partitions"),
             (["topic", "create", "x", "-p", "0"], "at least 1"),

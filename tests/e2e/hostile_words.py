@@ -20,7 +20,8 @@ def test_wrong_commands():
     with c.Cluster() as k, Meanwhile(k):
         k.on_cluster("topic", "create", "t", "-p", "2")
         produce(k, "t", b"one\ntwo\n", "-p", "0")
-        before = k.json("topic", "list")
+        topics = lambda: [{**one, "bytes": None} for one in k.json("topic", "list")]  # Meanwhile writes
+        before = topics()
         for verb in (["produce"], ["consume"], ["topic", "describe"], ["topic", "delete"]):
             expect(k, 3, "not-found", *verb, "nope")
         for verb in ("produce", "consume"):
@@ -32,7 +33,7 @@ def test_wrong_commands():
         expect(k, 2, "invalid-argument", "topic", "create", "five", "-r", "5")
         for flags in (["-p", "0"], ["-p", "-1"], ["-p", "x"], ["-p", "4294967297"], ["-r", "0"]):
             expect(k, 2, "invalid-argument", "topic", "create", "flags", *flags)
-        c.require(k.json("topic", "list") == before, "a refused command made something")
+        c.require(topics() == before, "a refused command made something")
         for more in (["-n", "1"], []):
             expect(k, 3, "out-of-range", "consume", "t", "-p", "0", "--from", "1000", *more)
         for flags in (["-z", "gzipp"], ["--acks", "7"], ["--wrong"], ["--rate", "x/s"],
