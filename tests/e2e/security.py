@@ -30,9 +30,12 @@ CLUSTER_PAGES = [
     "/api/v1/runbooks/disk-full",
     "/api/v1/users",
     "/api/v1/acls",
+    "/api/v1/connections",
+    "/api/v1/settings",
 ]
 RIGHTS = {
     **dict.fromkeys(CLUSTER_PAGES, "describe --cluster"),
+    "/api/v1/settings": "describe-configs --cluster",
     "/api/v1/topics": "describe --topic secret-topic",
     "/api/v1/topics/secret-topic": "describe --topic secret-topic",
     "/api/v1/topics/secret-topic/records?partition=0": "read --topic secret-topic",
