@@ -46,7 +46,8 @@ Result<Json> plan_json(ClusterReader& cluster, const wire::DescribeSettingsReque
                 {"starts_compaction", starts_compaction},
                 {"ends_tiering", ends_tiering},
                 {"waits_for_jobs", waits_for_jobs},
-                {"may_delete_jobs", may_delete_jobs}}}};
+                {"may_delete_jobs", may_delete_jobs},
+                {"may_hide_topics", false}}}};
 }
 
 }  // namespace

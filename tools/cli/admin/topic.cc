@@ -150,7 +150,8 @@ Result<Exit> show_change(const Invocation& invocation, const client::SettingsPla
 
 // On stderr, because scripts read the settings. A quick reader can still take it back.
 void note_change(const Invocation& invocation, const client::SettingsPlan& plan) {
-  invocation.note(changes_text(plan));
+  for (const auto& change : plan.changes)
+    invocation.note(changes_text({.topic = plan.topic, .changes = {change}}));
   if (plan.loss.is_none()) return;
   std::string undo =
       "deleted records do not return; to restore the old values: strandlog topic set " + plan.topic;
@@ -389,7 +390,7 @@ std::vector<Command> topic_commands() {
            R"({"topic":"orders","settings":{"retention.ms":"86400000",…}}, with --dry-run )"
            R"({"topic","dry_run","changes":[{"name","value","origin","new_value","new_origin"}],)"
            R"("loss":{"records","bytes","unknown_partitions","starts_compaction","ends_tiering",)"
-           R"("waits_for_jobs","may_delete_jobs"}})",
+           R"("waits_for_jobs","may_delete_jobs","may_hide_topics"}})",
        .exits = asking({{Exit::kNotFound, "no such topic"}}),
        .handler = set_settings},
       {.path = "topic add-partitions",
