@@ -15,6 +15,7 @@ strandlog_test(client_test
     header_consumer.cc
     header_producer.cc
     header_result.cc
+    header_style_test.cc
     held_jobs_test.cc
     log_trim_test.cc
     offset_lookup_test.cc

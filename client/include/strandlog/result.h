@@ -88,12 +88,14 @@ class [[nodiscard]] Result {
     require();
     return *std::get_if<0>(&state_);
   }
-  T&& value() && {
+  /// By value, so that `for (auto& topic : *admin.list_topics())` is safe.
+  T value() && {
     require();
     return std::move(*std::get_if<0>(&state_));
   }
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
+  T operator*() && { return std::move(*this).value(); }
   T* operator->() { return &value(); }
   const T* operator->() const { return &value(); }
   const Error& error() const {
@@ -115,6 +117,10 @@ class [[nodiscard]] Result<void> {
   Result(Error error) : error_(std::move(error)) {}  // NOLINT: implicit
   bool ok() const { return !error_.has_value(); }
   explicit operator bool() const { return ok(); }
+  /// Prints the error and aborts, if there is one.
+  void value() const {
+    if (error_) strandlog_detail::misused_result("it holds an error: ", error_->text.c_str());
+  }
   const Error& error() const {
     if (ok()) strandlog_detail::misused_result("it holds no error");
     return *error_;
