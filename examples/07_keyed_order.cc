@@ -46,7 +46,7 @@ int main(int argc, char** argv) {
   if (!producer.ok()) return fail(producer.error());
   for (int step = 0; step < kSteps; ++step) {
     for (const char* order : {"order-1", "order-2", "order-3"}) {
-      Record record{topic, {}, order, std::to_string(step), {}, {}};
+      Record record{.topic = topic, .key = order, .value = std::to_string(step)};
       if (auto sent = producer->send(record); !sent.ok()) return fail(sent.error());
     }
   }

@@ -69,7 +69,7 @@ int main(int argc, char** argv) {
       std::this_thread::sleep_for(milliseconds(50));
       continue;
     }
-    Record record{argv[2], {}, {}, line, {}, {}};
+    Record record{.topic = argv[2], .value = line};
     if (auto sent = producer->send(std::move(record)); !sent.ok()) return fail(sent.error());
   }
   Result<Producer::Totals> totals = producer->close(milliseconds(30000));

@@ -56,7 +56,7 @@ int main(int argc, char** argv) {
     if (count <= 0) break;
     typed.append(buffer, static_cast<size_t>(count));
     for (size_t end = typed.find('\n'); end != std::string::npos; end = typed.find('\n')) {
-      Record record{argv[2], 0, {}, typed.substr(0, end), {}, {}};
+      Record record{.topic = argv[2], .partition = 0, .value = typed.substr(0, end)};
       if (auto sent = producer->send(std::move(record)); !sent.ok()) return fail(sent.error());
       typed.erase(0, end + 1);
     }

@@ -47,12 +47,11 @@ int main(int argc, char** argv) {
     for (const ConsumerEvent& event : polled->events) fail(event.error);
     if (polled->records.empty()) continue;
     for (ConsumedRecord& record : polled->records) {
-      Record copy{argv[3],
-                  {},
-                  std::move(record.key),
-                  std::move(record.value),
-                  std::move(record.headers),
-                  record.timestamp_ms};
+      Record copy{.topic = argv[3],
+                  .key = std::move(record.key),
+                  .value = std::move(record.value),
+                  .headers = std::move(record.headers),
+                  .timestamp_ms = record.timestamp_ms};
       auto sent = producer->send(std::move(copy), [&failed](const Result<Ack>& ack) {
         if (!ack.ok()) ++failed;
       });

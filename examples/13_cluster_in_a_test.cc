@@ -62,9 +62,9 @@ int main() {
 
   // What is tested: an acknowledgement needs two of three brokers, whichever they are.
   Result<Producer> producer = client->producer({});
-  const bool first = producer->send_sync({"t", {}, {}, "before", {}, {}}).ok();
+  const bool first = producer->send_sync({.topic = "t", .value = "before"}).ok();
   const bool is_dead = cluster.kill(topic->partitions[0].leader.value_or(1));
-  const bool second = producer->send_sync({"t", {}, {}, "after", {}, {}}).ok();
+  const bool second = producer->send_sync({.topic = "t", .value = "after"}).ok();
   std::printf("before: %d, killed: %d, after: %d\n", first, is_dead, second);
   return first && is_dead && second ? 0 : 1;
 }

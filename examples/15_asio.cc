@@ -39,7 +39,7 @@ int main(int argc, char** argv) try {
   size_t sent = 0, done = 0;
   asio::steady_timer timer(loop);
   std::function<void(boost::system::error_code)> send = [&](auto) {
-    const auto accepted = producer->try_send({argv[2], {}, {}, std::to_string(sent), {}, {}},
+    const auto accepted = producer->try_send({.topic = argv[2], .value = std::to_string(sent)},
                                              [fail](const Result<Ack>& ack) {
                                                if (!ack.ok()) fail(ack.error());
                                              });

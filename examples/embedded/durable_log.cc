@@ -33,7 +33,7 @@ int main(int argc, char** argv) {
   or_exit(producer.begin_transaction());
   int64_t last = -1;
   for (int i = 2; i < argc; ++i)
-    last = or_exit(producer.send_sync({"lines", {}, {}, argv[i], {}, {}})).offset;
+    last = or_exit(producer.send_sync({.topic = "lines", .value = argv[i]})).offset;
   or_exit(producer.commit_transaction());
 
   ConsumerConfig config;

@@ -28,5 +28,13 @@ TEST(PublicResultDeathTest, ValueChecksAResultWithoutOne) {
   EXPECT_DEATH(Result<void>(Error{.text = "no luck"}).value(), "no luck");
 }
 
+TEST(PublicStructs, NameOnlyTheFieldsThatMatter) {
+  const Record record{.topic = "orders", .value = "tea", .headers = {{.key = "empty"}}};
+  EXPECT_FALSE(record.key || record.partition || record.headers.front().value);
+  EXPECT_TRUE(ConsumerConfig{.group_id = "billing"}.copy_at.empty());
+  EXPECT_TRUE(ConsumerConfig{.enable_auto_commit = false}.group_id.empty());
+  EXPECT_EQ(TopicSpec{.name = "orders"}.partitions, 1u);
+}
+
 }  // namespace
 }  // namespace strandlog::client

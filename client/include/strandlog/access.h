@@ -51,7 +51,7 @@ enum class AclOperation : uint8_t {
 struct Acl {
   std::string user;  ///< "*": every user
   AclResource resource = AclResource::kTopic;
-  std::string name;  ///< "*": every name; empty for the cluster
+  std::string name = {};  ///< "*": every name; empty for the cluster
   AclOperation operation = AclOperation::kRead;
   bool is_prefix = false;
   bool is_deny = false;
@@ -61,7 +61,7 @@ struct Acl {
 
 /// Limits of one user on each broker.
 struct Quota {
-  std::string user;  ///< empty: the default for all users
+  std::string user = {};  ///< empty: the default for all users
   std::optional<uint64_t> produce_bytes_per_second = {};
   std::optional<uint64_t> fetch_bytes_per_second = {};
   std::optional<uint64_t> connections = {};

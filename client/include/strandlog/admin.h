@@ -18,7 +18,7 @@ struct TopicSpec {
   std::string name;
   uint32_t partitions = 1;
   uint32_t replication = 0;  ///< 0: min(3, brokers), with fewer at first while some are down
-  std::map<std::string, std::string> settings;
+  std::map<std::string, std::string> settings = {};
 };
 
 /// What would create a topic again. It has the number of replicas that the topic should have.

@@ -29,9 +29,9 @@ enum class IsolationLevel {
 
 /// Names and meanings as Kafka's consumer has them; defaults differ where stated.
 struct ConsumerConfig {
-  std::string group_id;  ///< group.id: for subscribe() and commit()
+  std::string group_id = {};  ///< group.id: for subscribe() and commit()
   /// group.instance.id: started again within the session, it reads on what it had.
-  std::string group_instance_id;
+  std::string group_instance_id = {};
   OffsetReset auto_offset_reset = OffsetReset::kStart;
   /// enable.auto.commit: by poll(), and when the consumer ends, of what the polls before the last
   /// one gave. What that one gave may not be processed: without commit() it is read again.
@@ -49,7 +49,7 @@ struct ConsumerConfig {
   /// HOST:PORT of a broker: reads the copies that it has, whether it leads them or not. For what
   /// nobody leads, because most of its disks are lost, say: the last records there may never have
   /// been acknowledged. Without a group, from start, end or an offset.
-  std::string copy_at;
+  std::string copy_at = {};
   bool enable_partition_eof = false;  ///< enable.partition.eof (librdkafka's): kEnd events
   uint64_t max_unpacked_batch_bytes = 64u << 20;  ///< a batch that unpacks to more is malformed
   /// client.rack: reads from a replica on a broker with this broker.rack, if one is in sync. Such a

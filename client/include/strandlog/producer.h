@@ -59,16 +59,16 @@ STRANDLOG_API Result<void> set(ProducerConfig& config, const std::string& name,
 
 struct Header {
   std::string key;
-  std::optional<std::string> value;
+  std::optional<std::string> value = {};
 };
 
 struct Record {
   std::string topic;
-  std::optional<int32_t> partition;  ///< else by key (murmur2), else sticky round robin
-  std::optional<std::string> key;
-  std::optional<std::string> value;
-  std::vector<Header> headers;
-  std::optional<int64_t> timestamp_ms;  ///< since 1970; else now
+  std::optional<int32_t> partition = {};  ///< else by key (murmur2), else sticky round robin
+  std::optional<std::string> key = {};
+  std::optional<std::string> value = {};
+  std::vector<Header> headers = {};
+  std::optional<int64_t> timestamp_ms = {};  ///< since 1970; else now
 };
 
 /// From Consumer::group_metadata().
