@@ -54,10 +54,12 @@ Result<void> Consumer::Impl::check_exists(const TopicPartition& where) {
 }
 
 Result<std::map<TopicPartition, Ends>> Consumer::Impl::ends(
-    const std::vector<TopicPartition>& partitions) {
+    const std::vector<TopicPartition>& partitions, bool passes_transactions) {
   const int64_t timeout_ms = client_->config.request_timeout.count();
   if (config_.copy_at.empty())
-    return look_up_ends(runtime(), partitions, timeout_ms, config_.isolation_level);
+    return look_up_ends(
+        runtime(), partitions, timeout_ms,
+        passes_transactions ? IsolationLevel::kReadUncommitted : config_.isolation_level);
   std::map<TopicPartition, TopicId> topics;
   for (const TopicPartition& where : partitions) {
     auto route = runtime().lookup(where, timeout_ms);
@@ -291,8 +293,13 @@ void Consumer::Impl::take_troubles(Polled& out) {
     const bool is_outside = !trouble.is_end && trouble.error.code == Code::kOutOfRange;
     if (is_outside) assigned_[trouble.where].position = kUntilSought;
     assigned_[trouble.where].is_gone |= !trouble.is_end && trouble.error.code == Code::kNotFound;
-    tell_event({trouble.is_end ? Kind::kEnd : Kind::kError, trouble.where, trouble.offset,
-                trouble.offset, std::move(trouble.error)},
+    tell_event({trouble.is_end ? Kind::kEnd : Kind::kError,
+                trouble.where,
+                trouble.offset,
+                trouble.offset,
+                std::move(trouble.error),
+                {},
+                trouble.held_back},
                out);
   }
 }
@@ -450,6 +457,10 @@ Result<std::map<TopicPartition, int64_t>> Consumer::offsets(
 Result<std::map<TopicPartition, Ends>> Consumer::ends(
     const std::vector<TopicPartition>& partitions) {
   return impl_->alone([&] { return impl_->ends(partitions); });
+}
+Result<std::map<TopicPartition, Ends>> Consumer::log_ends(
+    const std::vector<TopicPartition>& partitions) {
+  return impl_->alone([&] { return impl_->ends(partitions, true); });
 }
 Result<std::map<TopicPartition, ConsumerStatistics>> Consumer::statistics() {
   return impl_->alone([&] { return impl_->statistics(); });

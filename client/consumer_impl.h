@@ -70,7 +70,8 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   Result<int64_t> position(const TopicPartition& where) const;
   Result<std::map<TopicPartition, int64_t>> resolve(
       const std::map<TopicPartition, Position>& positions);
-  Result<std::map<TopicPartition, Ends>> ends(const std::vector<TopicPartition>& partitions);
+  Result<std::map<TopicPartition, Ends>> ends(const std::vector<TopicPartition>& partitions,
+                                              bool passes_transactions = false);
   void wake() {
     if (runtime().is_forked()) return;
     woken_ = true;

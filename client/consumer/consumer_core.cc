@@ -368,7 +368,9 @@ void ConsumerCore::tell_end(const Asked& asked, Partition& partition,
   const bool is_told = partition.end_told == partition.next;
   if (!config_.enable_partition_eof || !item.is_end || is_told) return;
   partition.end_told = partition.next;
-  sink_.trouble({asked.where, asked.generation, partition.next, {}, true});
+  const int64_t after = static_cast<int64_t>(item.high_watermark.value) - partition.next;
+  sink_.trouble(
+      {asked.where, asked.generation, partition.next, {}, true, std::max<int64_t>(after, 0)});
 }
 
 void ConsumerCore::on_error(const Asked& asked, const wire::WireError& error,

@@ -21,7 +21,8 @@ struct FetchTrouble {
   uint64_t generation = 0;
   int64_t offset = 0;
   Error error;
-  bool is_end = false;  ///< none: all that there is was delivered
+  bool is_end = false;    ///< none: all that there is was delivered
+  int64_t held_back = 0;  ///< with `is_end`: the offsets after an open transaction
 };
 
 /// Where fetched runs go. In a program: a queue behind a lock.

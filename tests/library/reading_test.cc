@@ -148,5 +148,21 @@ TEST(Working, CloseAcknowledgesAndReleasesAfterAnInterrupt) {
   EXPECT_EQ(next.close(0ms).size(), 1u);
 }
 
+TEST(Reading, AnOpenTransactionShowsInTheEnds) {
+  Live live;
+  Producer open = live.client.producer({.transactional_id = "x"}).value();
+  ASSERT_DONE(open.init_transactions());
+  ASSERT_DONE(open.begin_transaction());
+  ASSERT_DONE(open.send_sync(record("t", "pending")));
+  ASSERT_DONE(live.producer.send_sync(record("t", "late")));
+  Consumer consumer = live.client.consumer({.enable_partition_eof = true}).value();
+  EXPECT_EQ(consumer.ends({{"t", 0}})->at({"t", 0}).end, 0);
+  EXPECT_EQ(consumer.log_ends({{"t", 0}})->at({"t", 0}).end, 2);
+  ASSERT_DONE(consumer.assign({{{"t", 0}, Position::start()}}));
+  const Polled polled = consumer.poll(10, kPatience).value();
+  ASSERT_EQ(polled.events.size(), 1u);
+  EXPECT_EQ(polled.events.front().held_back, 2);
+}
+
 }  // namespace
 }  // namespace strandlog::client

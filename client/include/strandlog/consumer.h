@@ -119,6 +119,8 @@ struct ConsumerEvent {
   Error error;
   /// For the gap of a restore or a forced recovery: its first offset, which may be before `offset`.
   std::optional<int64_t> gap_begin = {};
+  /// For kEnd: how many more offsets the log has, which an open transaction holds back.
+  int64_t held_back = 0;
 };
 
 struct Polled {
@@ -192,6 +194,9 @@ class STRANDLOG_API Consumer {
   /// kOutOfRange, say.
   Result<int64_t> position(const TopicPartition& where) const;
   Result<std::map<TopicPartition, Ends>> ends(const std::vector<TopicPartition>& partitions);
+  /// Like ends(), but also after open transactions. A read up to these has every acknowledged
+  /// record, and waits for those transactions to end.
+  Result<std::map<TopicPartition, Ends>> log_ends(const std::vector<TopicPartition>& partitions);
   /// The offsets that positions mean now: what assign() would begin at.
   Result<std::map<TopicPartition, int64_t>> offsets(
       const std::map<TopicPartition, Position>& positions);
