@@ -76,6 +76,7 @@ strandlog_library(tools
     cli/records/log.cc
     cli/records/member.cc
     cli/records/misses.cc
+    cli/records/open_transactions.cc
     cli/records/partitioners.cc
     cli/records/printing.cc
     cli/records/produce.cc

@@ -151,8 +151,8 @@ Result<std::vector<client::TopicPartition>> chosen_partitions(const Invocation& 
 
 Result<std::map<client::TopicPartition, client::Ends>> log_ends(
     client::Client& client, const std::vector<client::TopicPartition>& partitions) {
-  ASSIGN(auto consumer, uncommitted_reader(client));
-  return lift(consumer.ends(partitions));
+  ASSIGN(auto consumer, lift(client.consumer({})));
+  return lift(consumer.log_ends(partitions));
 }
 
 Result<Offsets> offsets_of(const Invocation& invocation, client::Client& client,

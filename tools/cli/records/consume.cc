@@ -137,12 +137,13 @@ Result<Exit> tail(Invocation& invocation) {
 }
 
 ExitMeanings reading_exits() {
-  return asking({{Exit::kNotFound, "no such topic or partition, or an offset out of range"},
-                 {Exit::kUnreachable,
-                  "no broker is reachable, or no record arrived within --wait-timeout before the "
-                  "end was reached"},
-                 {Exit::kPartial, "some records cannot be read"},
-                 {Exit::kCorruption, "some records are corrupt and cannot be read"}});
+  return asking(
+      {{Exit::kNotFound, "no such topic or partition, or an offset out of range"},
+       {Exit::kUnreachable,
+        "no broker is reachable, or no record arrived within --wait-timeout before the "
+        "end was reached"},
+       {Exit::kPartial, "some records cannot be read, or an open transaction holds them back"},
+       {Exit::kCorruption, "some records are corrupt and cannot be read"}});
 }
 
 OptionTable with_view(OptionTable table) {

@@ -6,6 +6,7 @@
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
 #include "tools/cli/records/misses.h"
+#include "tools/cli/records/open_transactions.h"
 #include "tools/cli/records/record_format.h"
 #include "tools/cli/records/record_view.h"
 
@@ -34,14 +35,19 @@ class Member {
         view_(std::move(view)) {}
 
   /// With ends: until the group has come there.
-  Result<Exit> read(const std::optional<Ends>& ends) {
+  Result<Exit> read(std::optional<Ends> ends) {
+    if (ends) {
+      Offsets to;
+      for (const auto& [where, range] : *ends) to[where] = range.end;
+      TRY(transactions_.watch(consumer_, *ends, to, false));
+    }
     const auto result = read_on(ends);
     end_records(invocation_, written_ > 0);
     return result;
   }
 
  private:
-  Result<Exit> read_on(const std::optional<Ends>& ends) {
+  Result<Exit> read_on(std::optional<Ends>& ends) {
     const uint64_t most = membership_.count.value_or(UINT64_MAX);
     while (written_ < most && !interrupted() && !invocation_.out->stopped()) {
       const auto room = static_cast<size_t>(std::min<uint64_t>(kPollRecords, most - written_));
@@ -51,6 +57,11 @@ class Member {
       invocation_.out->look();
       // Where it begins, too: else who reads on there would begin somewhere else.
       if (has_moved() || !polled.records.empty() || ends) commit();
+      if (ends && polled.records.empty() && !come_to_.empty()) {
+        const auto position_of = [this](const auto& where) { return come_to_.at(where); };
+        for (const auto& [where, position] : transactions_.give_up(consumer_, position_of))
+          ends->at(where).end = position;
+      }
       if (ends && has_come_to(*ends)) break;
       if (ends && Clock::now() - got_on_at_ > membership_.patience) {
         return stalled(*ends);
@@ -149,6 +160,7 @@ class Member {
   const Membership& membership_;
   RecordView view_;
   Misses misses_{invocation_};
+  OpenTransactions transactions_{invocation_, misses_};
   uint64_t written_ = 0;
   std::map<client::TopicPartition, int64_t> come_to_;  ///< by the group, as last heard
   Clock::time_point got_on_at_ = Clock::now();
@@ -176,7 +188,7 @@ Result<Exit> read_as_member(Invocation& invocation, const Membership& membership
   if (!membership.follows) {
     ASSIGN(const auto topic, find_topic(invocation, admin, membership.topic));
     ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
-    ASSIGN(ends, lift(consumer.ends(partitions)));
+    ASSIGN(ends, lift(consumer.log_ends(partitions)));
   } else if (!is_pattern) {
     TRY(find_topic(invocation, admin, membership.topic));
   }

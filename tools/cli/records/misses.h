@@ -19,6 +19,10 @@ class Misses {
   explicit Misses(const Invocation& invocation) : invocation_(invocation) {}
   /// An error that passes is a word; one that does not ends the read.
   Result<void> take(const client::ConsumerEvent& event);
+  /// The read has ended before its range did.
+  void note_shortfall() {
+    if (worst_ == Exit::kDone) worst_ = Exit::kPartial;
+  }
   Exit worst() const { return worst_; }
   const std::string& last_warning() const { return last_warning_; }
 

@@ -47,8 +47,15 @@ Result<void> Printing::begin(const std::vector<TopicPartition>& partitions) {
       positions[where] = at_start ? Position::start() : Position::end();
     return lift(consumer_.assign(positions));
   }
-  ASSIGN(const auto ends, lift(consumer_.ends(partitions)));
-  ASSIGN(const auto from, first_offsets(partitions, ends));
+  // The last records, and a start relative to the end of an endless read, are those of now.
+  const bool uses_stable_ends =
+      reading_.counts_records || (!reading_.to && reading_.from.kind == Kind::kBeforeEnd);
+  ASSIGN(const auto ends,
+         lift(uses_stable_ends ? consumer_.ends(partitions) : consumer_.log_ends(partitions)));
+  ASSIGN(const auto from,
+         reading_.counts_records
+             ? find_last_records(consumer_, ends, reading_.from.count)
+             : offsets_inside(invocation_, client_, "--from", reading_.from, ends));
   std::map<TopicPartition, int64_t> to;
   if (reading_.to) {
     ASSIGN(to, offsets_inside(invocation_, client_, "--to", *reading_.to, ends, true));
@@ -70,18 +77,9 @@ Result<void> Printing::begin(const std::vector<TopicPartition>& partitions) {
     finished_ = true;
     return {};
   }
+  if (reading_.to && !uses_stable_ends)
+    TRY(transactions_.watch(consumer_, ends, bounds_, reading_.to->kind != Kind::kEnd));
   return lift(consumer_.assign(positions));
-}
-
-Result<Offsets> Printing::first_offsets(const std::vector<TopicPartition>& partitions,
-                                        const std::map<TopicPartition, client::Ends>& ends) {
-  if (reading_.counts_records) return find_last_records(consumer_, ends, reading_.from.count);
-  auto from = offsets_inside(invocation_, client_, "--from", reading_.from, ends);
-  if (from.ok() || reading_.from.kind != Kind::kOffset || invocation_.values.has("copy-on"))
-    return from;
-  // The offset may lie after an open transaction.
-  ASSIGN(const auto whole, log_ends(client_, partitions));
-  return offsets_inside(invocation_, client_, "--from", reading_.from, whole);
 }
 
 void Printing::stop_at_ends(std::map<TopicPartition, int64_t>& to,
@@ -117,6 +115,7 @@ Result<void> Printing::read_all() {
     // Nothing at hand: let the reader see what there is, then wait.
     invocation_.out->flush();
     invocation_.out->look();
+    give_up_on_transactions();
     TRY(drop_finished());
     wait = kReadWait;
     if (reading_.to && !finished_ && now - last_progress > reading_.patience) return stalled();
@@ -124,12 +123,22 @@ Result<void> Printing::read_all() {
   return {};
 }
 
+void Printing::give_up_on_transactions() {
+  const auto position_of = [this](const TopicPartition& where) {
+    const auto position = consumer_.position(where);
+    return bounds_.contains(where) && position.ok() ? *position : INT64_MAX;
+  };
+  for (const auto& [where, position] : transactions_.give_up(consumer_, position_of))
+    bounds_[where] = cut_at_[where] = position;
+}
+
 // Compaction can remove an unread record whose successor lies after the bound. The table would lack
 // that key, so the read continues to the end of the compacted prefix.
 Result<void> Printing::read_table() {
   for (;;) {
-    const Offsets read_to = bounds_;
+    Offsets read_to = bounds_;
     TRY(read_all());
+    for (const auto& [where, position] : std::exchange(cut_at_, {})) read_to[where] = position;
     if (!finished_ || read_to.empty() || invocation_.values.has("copy-on")) return {};
     const std::string& name = read_to.begin()->first.topic;
     ASSIGN(const auto topic, lift(client_.admin().describe_topic(name)));

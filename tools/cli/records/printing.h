@@ -14,6 +14,7 @@
 #include "tools/cli/frame/position.h"
 #include "tools/cli/records/latest_values.h"
 #include "tools/cli/records/misses.h"
+#include "tools/cli/records/open_transactions.h"
 #include "tools/cli/records/record_view.h"
 
 namespace strandlog::tools {
@@ -48,8 +49,6 @@ class Printing {
  private:
   using Clock = std::chrono::steady_clock;
   Result<void> begin(const std::vector<client::TopicPartition>& partitions);
-  Result<Offsets> first_offsets(const std::vector<client::TopicPartition>& partitions,
-                                const std::map<client::TopicPartition, client::Ends>& ends);
   void stop_at_ends(std::map<client::TopicPartition, int64_t>& to,
                     const std::map<client::TopicPartition, client::Ends>& ends) const;
   Result<void> read_all();
@@ -58,6 +57,7 @@ class Printing {
   void look_for_partitions();
   void read_new(uint32_t partitions);
   bool has_moved();
+  void give_up_on_transactions();
   Error stalled() const;
   void take(const client::ConsumedRecord& record);
   Result<void> drop_finished();
@@ -68,13 +68,15 @@ class Printing {
   Reading reading_;
   RecordView view_;
   std::map<client::TopicPartition, int64_t> bounds_;  ///< unfinished partitions of a bounded read
-  std::optional<Clock::time_point> looks_at_;         ///< for new partitions
+  Offsets cut_at_;                             ///< the bounds that an open transaction has lowered
+  std::optional<Clock::time_point> looks_at_;  ///< for new partitions
   LatestValues latest_;
   int64_t position_sum_ = 0;
   bool finished_ = false;
   bool passed_bound_ = false;
   uint64_t written_ = 0;
   Misses misses_{invocation_};
+  OpenTransactions transactions_{invocation_, misses_};
   std::future<uint32_t> look_;  ///< how many partitions there are, asked on another thread
 };
 

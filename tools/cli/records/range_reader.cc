@@ -23,12 +23,15 @@ size_t memory_of(const client::ConsumedRecord& record) {
 
 }  // namespace
 
-Result<void> RangeReader::open(client::Client& client, const Offsets& from, const Offsets& to) {
+Result<void> RangeReader::open(client::Client& client, const Offsets& from, const Offsets& to,
+                               const std::map<client::TopicPartition, client::Ends>& ends) {
+  Offsets bounds;
   std::map<client::TopicPartition, client::Position> positions;
   for (const auto& [where, offset] : from) {
     if (offset >= to.at(where)) continue;
     positions[where] = client::Position::at(offset);
     ranges_[where] = {where, to.at(where)};
+    bounds[where] = to.at(where);
   }
   if (ranges_.empty()) return {};
   share_ = std::max(kReadAheadBytes / ranges_.size(), kMinReadAheadShare);
@@ -38,17 +41,25 @@ Result<void> RangeReader::open(client::Client& client, const Offsets& from, cons
   config.max_partition_fetch_bytes =
       std::min(config.max_partition_fetch_bytes, static_cast<uint32_t>(share_ / 16));
   ASSIGN(consumer_, lift(client.consumer(config)));
+  TRY(transactions_.watch(*consumer_, ends, bounds, true));
   return lift(consumer_->assign(positions));
 }
 
 Result<const client::ConsumedRecord*> RangeReader::head(Range& range) {
   if (!range.records.empty()) return &range.records.front();
-  const auto deadline = std::chrono::steady_clock::now() + timeout_;
-  while (range.records.empty()) {
+  std::chrono::steady_clock::time_point deadline;
+  for (int64_t before = INT64_MIN; range.records.empty();) {
     ASSIGN(const int64_t position, lift(consumer_->position(range.where)));
+    const auto now = std::chrono::steady_clock::now();
+    if (std::exchange(before, position) != position) {
+      deadline = now + timeout_;
+    } else if (now > deadline - timeout_ + kRangePollWait) {
+      out_.flush();
+      give_up_on_transactions();
+    }
     range.is_complete |= position >= range.end;
     if (range.is_complete || interrupted()) return {nullptr};
-    if (std::chrono::steady_clock::now() > deadline) {
+    if (now > deadline) {
       return Error{Code::kTimeout, "no record for " + std::to_string(timeout_.count() / 1000) +
                                        " s: " + name_of(range.where) + " is at " +
                                        std::to_string(position) + " of " +
@@ -59,6 +70,15 @@ Result<const client::ConsumedRecord*> RangeReader::head(Range& range) {
     TRY(fill());
   }
   return &range.records.front();
+}
+
+void RangeReader::give_up_on_transactions() {
+  const auto position_of = [this](const client::TopicPartition& where) {
+    const auto position = consumer_->position(where);
+    return position.ok() ? *position : INT64_MAX;
+  };
+  for (const auto& [where, position] : transactions_.give_up(*consumer_, position_of))
+    ranges_.at(where).end = position;
 }
 
 void RangeReader::pop(Range& range) {

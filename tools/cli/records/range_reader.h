@@ -6,6 +6,7 @@
 
 #include "tools/cli/records/bookmark.h"
 #include "tools/cli/records/misses.h"
+#include "tools/cli/records/open_transactions.h"
 
 namespace strandlog::tools {
 
@@ -23,9 +24,14 @@ class RangeReader {
     bool has_begun = false;  ///< a record was popped
   };
 
-  RangeReader(Misses& misses, client::milliseconds timeout) : misses_(misses), timeout_(timeout) {}
+  RangeReader(const Invocation& invocation, Misses& misses)
+      : out_(*invocation.out),
+        misses_(misses),
+        timeout_(invocation.values.duration("wait-timeout")),
+        transactions_(invocation, misses) {}
 
-  Result<void> open(client::Client& client, const Offsets& from, const Offsets& to);
+  Result<void> open(client::Client& client, const Offsets& from, const Offsets& to,
+                    const std::map<client::TopicPartition, client::Ends>& ends);
   /// Those that are not empty.
   std::map<client::TopicPartition, Range>& ranges() { return ranges_; }
   /// Null after the last record, and after an interrupt. kTimeout if none arrives in time.
@@ -34,10 +40,13 @@ class RangeReader {
 
  private:
   Result<void> fill();
+  void give_up_on_transactions();
   Result<void> update_pauses();
 
+  Out& out_;  ///< flushed while it waits
   Misses& misses_;
   client::milliseconds timeout_;
+  OpenTransactions transactions_;
   std::optional<client::Consumer> consumer_;
   std::map<client::TopicPartition, Range> ranges_;
   size_t share_ = 0;  ///< of one partition

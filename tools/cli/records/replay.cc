@@ -195,8 +195,9 @@ class Merge {
         misses_(misses),
         pace_(pace) {}
 
-  Result<void> open(client::Client& client, const Offsets& from, const Offsets& to) {
-    return reader_.open(client, from, to);
+  Result<void> open(client::Client& client, const Offsets& from, const Offsets& to,
+                    const std::map<TopicPartition, client::Ends>& ends) {
+    return reader_.open(client, from, to, ends);
   }
   Result<Exit> run() {
     Out& out = *invocation_.out;
@@ -251,7 +252,7 @@ class Merge {
   Misses& misses_;
   Pace pace_;
   const bool by_time_ = invocation_.values.text("order") == "time";
-  RangeReader reader_{misses_, invocation_.values.duration("wait-timeout")};
+  RangeReader reader_{invocation_, misses_};
   std::multimap<int64_t, RangeReader::Range*> next_;  ///< in the order of their turns
 };
 
@@ -290,8 +291,7 @@ Result<Exit> replay(Invocation& invocation) {
   auto admin = client.admin();
   ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[0]));
   ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
-  ASSIGN(auto consumer, lift(client.consumer({})));
-  ASSIGN(const auto ends, lift(consumer.ends(partitions)));
+  ASSIGN(const auto ends, log_ends(client, partitions));
   ASSIGN(const auto to, offsets_inside(invocation, client, "--to", end, ends));
   Target target(invocation, std::move(view));
   if (values.has("into") && (values.has("format") || invocation.format_given)) {
@@ -314,7 +314,7 @@ Result<Exit> replay(Invocation& invocation) {
   TRY(bookmark.begin(from));
   const auto begun = Clock::now();
   Merge merge(invocation, target, bookmark, misses, pace);
-  TRY(merge.open(client, from, to));
+  TRY(merge.open(client, from, to, ends));
   const auto result = merge.run();
   // The last transaction commits before the producer closes. After an error it is aborted.
   Result<void> saved = is_exactly_once && result.ok() ? target.settle() : Result<void>();
@@ -392,9 +392,10 @@ std::vector<Command> replay_commands() {
                     "strandlog replay orders --from @-1h --speed 10x --key 42",
                     "strandlog replay orders --into orders-again --name copy"},
        .json = "the same as for consume",
-       .exits = asking({{Exit::kNotFound, "no such topic or partition, or out of range"},
-                        {Exit::kPartial, "some records cannot be read"},
-                        {Exit::kCorruption, "some records are corrupt and cannot be read"}}),
+       .exits = asking(
+           {{Exit::kNotFound, "no such topic or partition, or out of range"},
+            {Exit::kPartial, "some records cannot be read, or an open transaction holds them back"},
+            {Exit::kCorruption, "some records are corrupt and cannot be read"}}),
        .handler = replay}};
 }
 

@@ -1,0 +1,64 @@
+#!/usr/bin/python3
+"""A read with an end is complete, or says what cut it short."""
+
+import subprocess
+
+import cases
+import cluster as c
+import confluent_kafka
+import pytest
+import web
+
+
+@pytest.fixture(scope="module")
+def k():
+    with c.Cluster(1, {"group.initial.rebalance.delay.ms": "0"}) as cluster:
+        yield cluster
+
+
+def interrupted_by_a_transaction(k, topic):
+    """Three records, an open transaction, and five more. It returns that producer."""
+    k.on_cluster("topic", "create", topic)
+    web.produce(k, topic, b"early\n" * 3)
+    settings = {"transactional.id": topic, "transaction.timeout.ms": 600_000}
+    producer = confluent_kafka.Producer(settings | {"bootstrap.servers": k.kafka_servers})
+    producer.init_transactions(c.DEADLINE)
+    producer.begin_transaction()
+    producer.produce(topic, "pending")
+    c.same(producer.flush(c.DEADLINE), 0)
+    web.produce(k, topic, b"late\n" * 5)
+    return producer
+
+
+def test_a_transaction_that_stays_open_is_reported(k):
+    producer = interrupted_by_a_transaction(k, "stuck")
+    for command, code in (
+        ("replay stuck --wait-timeout 1s --name first", 7),
+        ("replay stuck --wait-timeout 1s --to 8", 7),
+        ("consume stuck --wait-timeout 1s --to @2100-01-01T00:00:00Z", 7),
+        ("cat stuck --wait-timeout 1s", 7),
+        ("cat stuck", 0),
+        ("consume stuck -g reader --follow=false", 0),
+    ):
+        done = k.on_cluster(*command.split(), code=code)
+        c.same(done.stdout, b"early\n" * 3, command)
+        c.require(b"open transaction ends the read of stuck/0 at offset 3" in done.stderr, done.stderr)
+    for command in ("consume stuck --to 3", "cat stuck -n 2", "cat stuck --read-uncommitted"):
+        c.same(k.on_cluster(*command.split()).stderr, b"", command)
+    producer.abort_transaction(c.DEADLINE)
+    c.same(k.on_cluster("replay", "stuck", "--name", "first").stdout, b"late\n" * 5)
+
+
+@pytest.mark.parametrize("command", ["replay", "cat"])
+def test_a_read_waits_for_a_transaction_that_ends(k, command):
+    producer = interrupted_by_a_transaction(k, command)
+    words = ("-s", k.servers, command, command, "--wait-timeout", "5m")
+    reader = k.launch(*words, stdout=subprocess.PIPE)
+    c.same(reader.stdout.readline(), b"early\n")
+    producer.commit_transaction(c.DEADLINE)
+    c.same(reader.stdout.read(), b"early\n" * 2 + b"pending\n" + b"late\n" * 5)
+    c.same(reader.wait(c.DEADLINE), 0)
+
+
+if __name__ == "__main__":
+    cases.main(__file__)

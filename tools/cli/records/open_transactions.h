@@ -1,0 +1,40 @@
+// OpenTransactions: what keeps a bounded read from reaching its end.
+#pragma once
+
+#include <chrono>
+#include <functional>
+
+#include "tools/cli/frame/ask.h"
+#include "tools/cli/records/misses.h"
+
+namespace strandlog::tools {
+
+/// A read waits for the transactions that were open at its start. A strict one waits for
+/// --wait-timeout and then is partial, and any other waits two seconds. Both warn.
+class OpenTransactions {
+ public:
+  using PositionOf = std::function<int64_t(const client::TopicPartition&)>;
+
+  OpenTransactions(const Invocation& invocation, Misses& misses)
+      : invocation_(invocation), misses_(misses) {}
+
+  /// `ends` are those of the logs, and `to` is where the read shall stop. Giving --wait-timeout
+  /// also makes it strict.
+  Result<void> watch(client::Consumer& consumer,
+                     const std::map<client::TopicPartition, client::Ends>& ends, const Offsets& to,
+                     bool is_strict);
+  /// Call it while no record arrives. It returns the partitions that are not waited for any
+  /// longer, with their positions.
+  Offsets give_up(client::Consumer& consumer, const PositionOf& position_of);
+
+ private:
+  void warn(const Offsets& cut) const;
+
+  const Invocation& invocation_;
+  Misses& misses_;
+  Offsets wanted_;  ///< the ends that lay after an open transaction
+  bool is_strict_ = false;
+  std::chrono::steady_clock::time_point deadline_;
+};
+
+}  // namespace strandlog::tools
