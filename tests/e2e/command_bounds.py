@@ -60,5 +60,17 @@ def test_a_read_waits_for_a_transaction_that_ends(k, command):
     c.same(reader.wait(c.DEADLINE), 0)
 
 
+def test_a_range_of_timestamps_includes_those_that_are_out_of_order(k):
+    k.on_cluster("topic", "create", "shuffled")
+    lines = b"".join(b'{"value":"%d","timestamp":%d000}\n' % (n, 1_800_000_000 + n) for n in (1, 9, 2, 5, 3))
+    web.produce(k, "shuffled", lines, "--format", "jsonl")
+    to = ("--to", "record-time:1800000005")
+    for command in ("consume", "replay"):
+        c.same(k.on_cluster(command, "shuffled", *to).stdout.split(), [b"1", b"2", b"3"])
+    named = k.on_cluster("replay", "shuffled", *to, "--name", "steps")
+    c.require(named.stdout == b"1\n" and b"left for the next run" in named.stderr, named)
+    c.same(k.on_cluster("replay", "shuffled", "--name", "steps").stdout.split(), [b"9", b"2", b"5", b"3"])
+
+
 if __name__ == "__main__":
     cases.main(__file__)

@@ -58,6 +58,7 @@ Result<void> Printing::begin(const std::vector<TopicPartition>& partitions) {
              : offsets_inside(invocation_, client_, "--from", reading_.from, ends));
   std::map<TopicPartition, int64_t> to;
   if (reading_.to) {
+    time_limit_ = TimeLimit::take_from(invocation_, *reading_.to);
     ASSIGN(to, offsets_inside(invocation_, client_, "--to", *reading_.to, ends, true));
     // Of one partition an offset is a place to wait for; several are rarely equally long.
     if (reading_.to->kind == Kind::kOffset && !reading_.waits_for_offset && to.size() > 1) {
@@ -78,7 +79,8 @@ Result<void> Printing::begin(const std::vector<TopicPartition>& partitions) {
     return {};
   }
   if (reading_.to && !uses_stable_ends)
-    TRY(transactions_.watch(consumer_, ends, bounds_, reading_.to->kind != Kind::kEnd));
+    TRY(transactions_.watch(consumer_, ends, bounds_,
+                            reading_.to->kind != Kind::kEnd || time_limit_.is_set()));
   return lift(consumer_.assign(positions));
 }
 
@@ -231,6 +233,7 @@ void Printing::take(const ConsumedRecord& record) {
       return;
     }
   }
+  if (time_limit_.excludes(record)) return;
   if (reading_.is_latest) return latest_.take(record);
   if (const auto decoded = view_.select(invocation_, record))
     view_.write(invocation_, record, *decoded, written_++ == 0);

@@ -16,6 +16,7 @@
 #include "tools/cli/records/misses.h"
 #include "tools/cli/records/open_transactions.h"
 #include "tools/cli/records/record_view.h"
+#include "tools/cli/records/time_limit.h"
 
 namespace strandlog::tools {
 
@@ -71,6 +72,7 @@ class Printing {
   Offsets cut_at_;                             ///< the bounds that an open transaction has lowered
   std::optional<Clock::time_point> looks_at_;  ///< for new partitions
   LatestValues latest_;
+  TimeLimit time_limit_;
   int64_t position_sum_ = 0;
   bool finished_ = false;
   bool passed_bound_ = false;

@@ -99,7 +99,7 @@ Result<void> RangeReader::fill() {
     if (range == nullptr || range->where != record.where) range = &ranges_.at(record.where);
     range->is_complete = record.offset + 1 >= range->end;
     if (range->is_complete) ++unwanted_;
-    if (record.offset >= range->end) continue;
+    if (record.offset >= range->end || time_limit_.excludes(record)) continue;
     const size_t bytes = memory_of(record);
     range->bytes += bytes;
     bytes_ += bytes;

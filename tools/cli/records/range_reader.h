@@ -7,6 +7,7 @@
 #include "tools/cli/records/bookmark.h"
 #include "tools/cli/records/misses.h"
 #include "tools/cli/records/open_transactions.h"
+#include "tools/cli/records/time_limit.h"
 
 namespace strandlog::tools {
 
@@ -24,11 +25,12 @@ class RangeReader {
     bool has_begun = false;  ///< a record was popped
   };
 
-  RangeReader(const Invocation& invocation, Misses& misses)
+  RangeReader(const Invocation& invocation, Misses& misses, TimeLimit time_limit)
       : out_(*invocation.out),
         misses_(misses),
         timeout_(invocation.values.duration("wait-timeout")),
-        transactions_(invocation, misses) {}
+        transactions_(invocation, misses),
+        time_limit_(time_limit) {}
 
   Result<void> open(client::Client& client, const Offsets& from, const Offsets& to,
                     const std::map<client::TopicPartition, client::Ends>& ends);
@@ -47,6 +49,7 @@ class RangeReader {
   Misses& misses_;
   client::milliseconds timeout_;
   OpenTransactions transactions_;
+  TimeLimit time_limit_;
   std::optional<client::Consumer> consumer_;
   std::map<client::TopicPartition, Range> ranges_;
   size_t share_ = 0;  ///< of one partition

@@ -188,12 +188,14 @@ class Target {
 /// partition, one after the other.
 class Merge {
  public:
-  Merge(Invocation& invocation, Target& target, Bookmark& bookmark, Misses& misses, Pace pace)
+  Merge(Invocation& invocation, Target& target, Bookmark& bookmark, Misses& misses, Pace pace,
+        TimeLimit time_limit)
       : invocation_(invocation),
         target_(target),
         bookmark_(bookmark),
         misses_(misses),
-        pace_(pace) {}
+        pace_(pace),
+        reader_(invocation, misses, time_limit) {}
 
   Result<void> open(client::Client& client, const Offsets& from, const Offsets& to,
                     const std::map<TopicPartition, client::Ends>& ends) {
@@ -252,7 +254,7 @@ class Merge {
   Misses& misses_;
   Pace pace_;
   const bool by_time_ = invocation_.values.text("order") == "time";
-  RangeReader reader_{invocation_, misses_};
+  RangeReader reader_;
   std::multimap<int64_t, RangeReader::Range*> next_;  ///< in the order of their turns
 };
 
@@ -273,7 +275,7 @@ Result<Exit> replay(Invocation& invocation) {
   const OptionValues& values = invocation.values;
   const int64_t now_ms = wall_now_ms();
   ASSIGN(const auto begin, parse_position(values.text("from"), now_ms));
-  ASSIGN(const auto end, parse_position(values.text("to"), now_ms));
+  ASSIGN(auto end, parse_position(values.text("to"), now_ms));
   ASSIGN(const auto pace, Pace::of(values.text("speed")));
   if (values.text("order") != "time" && values.text("speed") != "max") {
     return Error{Code::kInvalidArgument, "--speed requires --order time"};
@@ -292,6 +294,13 @@ Result<Exit> replay(Invocation& invocation) {
   ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[0]));
   ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
   ASSIGN(const auto ends, log_ends(client, partitions));
+  // A saved position must not pass a record that a later run needs.
+  if (values.has("name") && end.is_record_time)
+    invocation.note(
+        "with --name, each partition stops at its first later timestamp; earlier ones that follow "
+        "it are left for the next run");
+  const TimeLimit time_limit =
+      values.has("name") ? TimeLimit() : TimeLimit::take_from(invocation, end);
   ASSIGN(const auto to, offsets_inside(invocation, client, "--to", end, ends));
   Target target(invocation, std::move(view));
   if (values.has("into") && (values.has("format") || invocation.format_given)) {
@@ -313,7 +322,7 @@ Result<Exit> replay(Invocation& invocation) {
   }
   TRY(bookmark.begin(from));
   const auto begun = Clock::now();
-  Merge merge(invocation, target, bookmark, misses, pace);
+  Merge merge(invocation, target, bookmark, misses, pace, time_limit);
   TRY(merge.open(client, from, to, ends));
   const auto result = merge.run();
   // The last transaction commits before the producer closes. After an error it is aborted.
