@@ -388,6 +388,7 @@ Result<Consumer> Client::consumer(ConsumerConfig config) {
   auto checked = check({
       {"the length of group.id", std::ssize(config.group_id), 0, 255},
       {"the length of group.instance.id", std::ssize(config.group_instance_id), 0, 255},
+      {"the length of offset_metadata", std::ssize(config.offset_metadata), 0, 4096},
       {"auto.offset.reset", static_cast<int64_t>(config.auto_offset_reset), 0, 2},
       {"isolation.level", static_cast<int64_t>(config.isolation_level), 0, 1},
       {"auto.commit.interval.ms", config.auto_commit_interval.count(), 0, kLongestMs},

@@ -33,6 +33,7 @@ void Consumer::Impl::begin_group(Core& core) {
   settings.untold_ms = kTellEveryMs;
   settings.request_timeout_ms = client_->config.request_timeout.count();
   settings.metadata_max_age_ms = config_.metadata_max_age.count();
+  settings.offset_metadata = config_.offset_metadata;
   group_ =
       std::make_unique<GroupCore>(core.requests(), core.router(), core.any(), *this, settings,
                                   [this] { return runtime().random().uuid<StoreId>().text(); });
@@ -414,6 +415,7 @@ Result<GroupMetadata> Consumer::Impl::group_metadata() {
   std::optional<GroupMetadata> metadata = GroupMetadata{config_.group_id};
   if (is_subscribed_) runtime().run([&](Core&, Time) { metadata = group_->metadata(); });
   if (!metadata) return no_member_now(Written::kNo);
+  metadata->offset_metadata = config_.offset_metadata;
   return *metadata;
 }
 

@@ -74,7 +74,8 @@ Result<void> Producer::Impl::send_offsets(const std::map<TopicPartition, int64_t
     const auto route = runtime().lookup(where, left_ms(deadline));
     if (!route.ok()) return fail_transaction(route.error());
     items.push_back({{route->id, static_cast<uint32_t>(where.partition)},
-                     Offset{static_cast<uint64_t>(offset)}});
+                     Offset{static_cast<uint64_t>(offset)},
+                     group.offset_metadata});
   }
   if (items.empty()) return {};
   has_offsets_ = true;

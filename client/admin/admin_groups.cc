@@ -56,6 +56,8 @@ GroupDescription AdminCore::described(const wire::GroupState& group, const Topic
     if (name == names.end()) continue;
     out.offsets[{name->second, static_cast<int32_t>(one.where.partition)}] =
         static_cast<int64_t>(one.offset.value);
+    if (!one.metadata.empty())
+      out.offset_metadata[{name->second, static_cast<int32_t>(one.where.partition)}] = one.metadata;
   }
   return out;
 }

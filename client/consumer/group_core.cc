@@ -408,8 +408,9 @@ void GroupCore::commit(Time now, const std::map<TopicPartition, int64_t>& offset
           strandlog::Code::kNotFound,
           "topic \"" + where.topic + "\" is unknown to this consumer, or was deleted"));
     }
-    items.push_back(
-        {{*topic, static_cast<uint32_t>(where.partition)}, Offset{static_cast<uint64_t>(offset)}});
+    items.push_back({{*topic, static_cast<uint32_t>(where.partition)},
+                     Offset{static_cast<uint64_t>(offset)},
+                     settings_.offset_metadata});
   }
   commits_.add(std::move(items), std::max<uint64_t>(generation_, 1),
                now.plus_ms(settings_.request_timeout_ms), std::move(done));

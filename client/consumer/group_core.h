@@ -39,6 +39,7 @@ struct GroupSettings {
   int64_t untold_ms = 0;  ///< so long after a call of polled() there may be polls without one
   int64_t request_timeout_ms = 5'000;
   int64_t metadata_max_age_ms = 30'000;
+  std::string offset_metadata = {};
 };
 
 /// One heartbeat is under way at a time; the coordinator answers it when there is news. A consumer

@@ -72,5 +72,20 @@ def test_a_range_of_timestamps_includes_those_that_are_out_of_order(k):
     c.same(k.on_cluster("replay", "shuffled", "--name", "steps").stdout.split(), [b"9", b"2", b"5", b"3"])
 
 
+@pytest.mark.parametrize("mode", [(), ("--exactly-once",)])
+def test_a_name_belongs_to_its_target(k, mode):
+    source, first, second = (f"{name}{len(mode)}" for name in ("source", "first", "second"))
+    k.on_cluster("topic", "create", source, first, second)
+    web.produce(k, source, b"one\n")
+    replay = ("replay", source, "--name", source)
+    k.on_cluster(*replay, "--into", first, *mode)
+    web.produce(k, source, b"two\n")
+    for other in ((), ("--into", second, *mode)):
+        c.require(f"written to topic {first}" in k.on_cluster(*replay, *other, code=6).stderr.decode(), other)
+    k.on_cluster(*replay, "--into", second, *mode, "--retarget")
+    k.on_cluster(*replay, "--into", second, *mode)
+    c.same([k.on_cluster("cat", topic).stdout for topic in (first, second)], [b"one\n", b"two\n"])
+
+
 if __name__ == "__main__":
     cases.main(__file__)

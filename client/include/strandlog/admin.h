@@ -293,6 +293,7 @@ struct GroupDescription {
   std::optional<int32_t> coordinator;  ///< the broker that decides who reads what, if known
   std::vector<Member> members;
   std::map<TopicPartition, int64_t> offsets;  ///< committed: of the next records to read
+  std::map<TopicPartition, std::string> offset_metadata = {};  ///< of the offsets that have any
 };
 
 /// How far a consumer group is behind in one partition.

@@ -57,6 +57,9 @@ struct ConsumerConfig {
   std::string client_rack = {};
   /// isolation.level. The default is librdkafka's; that of Kafka's Java client is the other one.
   IsolationLevel isolation_level = IsolationLevel::kReadCommitted;
+  /// Stored with every offset that it commits, like the metadata of Kafka's offsets. At most 4096
+  /// bytes.
+  std::string offset_metadata = {};
 };
 
 /// By name: see client.h.

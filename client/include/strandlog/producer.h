@@ -76,6 +76,7 @@ struct GroupMetadata {
   std::string group;
   std::string member = {};  ///< empty: the consumer has not subscribed
   uint64_t generation = 0;
+  std::string offset_metadata = {};  ///< as in ConsumerConfig
 };
 
 struct Ack {

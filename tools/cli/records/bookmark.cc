@@ -23,10 +23,26 @@ Result<void> Bookmark::open(const Invocation& invocation, const std::string& nam
   if (name.empty()) return Error{Code::kInvalidArgument, "--name is empty"};
   name_ = name;
   ASSIGN(auto client, invocation.connect());
+  target_ = invocation.values.has("into") ? "topic " + invocation.values.text("into") : "stdout";
+  if (!invocation.values.flag("retarget")) TRY(check_target(client, invocation.positionals[0]));
   client::ConsumerConfig config;
   config.group_id = replay_id(name);
+  config.offset_metadata = target_;
   ASSIGN(auto consumer, lift(client.consumer(config)));
   consumer_.emplace(std::move(consumer));
+  return {};
+}
+
+Result<void> Bookmark::check_target(client::Client& client, const std::string& topic) const {
+  const auto group = lift(client.admin().describe_group(replay_id(name_)));
+  if (!group.ok()) return group.error().code == Code::kNotFound ? Result<void>() : group.error();
+  for (const auto& [where, target] : group->offset_metadata) {
+    if (where.topic != topic || target == target_) continue;
+    return Error{Code::kConflict, "replay \"" + name_ + "\" has written to " + target + ", so " +
+                                      target_ +
+                                      " would lack the records before its saved position\n  choose "
+                                      "another --name, or add --retarget to continue there"};
+  }
   return {};
 }
 
@@ -70,7 +86,8 @@ Result<void> Bookmark::save(const Offsets& refused) {
 
 Result<void> Bookmark::commit(const Offsets& offsets) {
   if (producer_ == nullptr) return lift(consumer_->commit(offsets));
-  TRY(lift(producer_->send_offsets(offsets, {replay_id(name_)})));
+  TRY(lift(
+      producer_->send_offsets(offsets, {.group = replay_id(name_), .offset_metadata = target_})));
   TRY(lift(producer_->commit_transaction()));
   return lift(producer_->begin_transaction());
 }

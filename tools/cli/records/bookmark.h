@@ -38,9 +38,11 @@ class Bookmark {
   Result<void> postpone();
 
  private:
+  Result<void> check_target(client::Client& client, const std::string& topic) const;
   Result<void> check_unmoved();
   Result<void> commit(const Offsets& offsets);
   std::string name_;
+  std::string target_;  ///< stored as the metadata of the offsets
   std::optional<client::Consumer> consumer_;
   client::Producer* producer_ = nullptr;
   Offsets passed_;

@@ -307,9 +307,9 @@ Result<Exit> replay(Invocation& invocation) {
     return Error{Code::kInvalidArgument,
                  "--into cannot be used with -f or -o: it prints no records"};
   }
-  if (values.has("into")) TRY(target.into(client, values.text("into"), topic.partitions));
   Bookmark bookmark;
   if (values.has("name")) TRY(bookmark.open(invocation, values.text("name")));
+  if (values.has("into")) TRY(target.into(client, values.text("into"), topic.partitions));
   if (is_exactly_once) bookmark.save_with(target.producer());
   Misses misses(invocation);
   ASSIGN(auto from, bookmark.remembered(ends, misses));
@@ -390,7 +390,11 @@ std::vector<Command> replay_commands() {
        .min = 1,
        .max = 86400000,
        .help = "fail if no record arrives for this long",
-       .alias = "patience"}};
+       .alias = "patience"},
+      {.name = "retarget",
+       .type = OptionType::kBool,
+       .help = "with --name: resume from the saved position, although the last run wrote somewhere "
+               "else"}};
   for (auto& option : view_options()) options.push_back(std::move(option));
   return {
       {.path = "replay",
@@ -403,6 +407,7 @@ std::vector<Command> replay_commands() {
        .json = "the same as for consume",
        .exits = asking(
            {{Exit::kNotFound, "no such topic or partition, or out of range"},
+            {Exit::kConflict, "--name was used with another target, or is in use"},
             {Exit::kPartial, "some records cannot be read, or an open transaction holds them back"},
             {Exit::kCorruption, "some records are corrupt and cannot be read"}}),
        .handler = replay}};
