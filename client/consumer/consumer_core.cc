@@ -15,6 +15,7 @@ constexpr int64_t kIdlePauseMs = 5;          // where a broker is not to wait fo
 constexpr int64_t kFollowerLeaseMs = 300'000;
 constexpr int64_t kFollowerConnectMs = 1000;
 constexpr int64_t kAvoidFollowersMs = 10'000;
+constexpr int64_t kPlanMs = 10'000;  // so that leases end, and the router sees its routes in use
 }  // namespace
 
 ConsumerCore::ConsumerCore(RequestTable& requests, Router& router, FetchSink& sink,
@@ -33,6 +34,8 @@ void ConsumerCore::assign(const std::map<TopicPartition, StartAt>& positions) {
   for (const auto& [address, fetch] : fetches_) requests_.cancel(fetch.request);
   fetches_.clear();
   partitions_.clear();
+  buffering_.clear();
+  drop_plan();
   for (const auto& [where, start] : positions) begin(where, start);
 }
 
@@ -41,6 +44,8 @@ void ConsumerCore::begin(const TopicPartition& where, const StartAt& start) {
   partition.next = start.offset;
   partition.generation = start.generation;
   partition.topic = start.topic;
+  buffering_.erase(where);
+  drop_plan();
 }
 
 void ConsumerCore::change(const std::set<TopicPartition>& out,
@@ -48,6 +53,8 @@ void ConsumerCore::change(const std::set<TopicPartition>& out,
   for (const TopicPartition& where : out) {
     interrupt(where);
     partitions_.erase(where);
+    buffering_.erase(where);
+    drop_plan();
   }
   for (const auto& [where, start] : in) begin(where, start);
 }
@@ -75,12 +82,25 @@ void ConsumerCore::release(const TopicPartition& where, uint64_t generation, uin
   auto found = partitions_.find(where);
   if (found == partitions_.end() || found->second.generation != generation) return;
   found->second.buffered -= std::min(found->second.buffered, bytes);
+  if (found->second.buffered == 0) buffering_.erase(where);
 }
 
-std::map<std::string, std::vector<TopicPartition>> ConsumerCore::by_leader(Time now) {
-  std::map<std::string, std::vector<TopicPartition>> leaders;
+bool ConsumerCore::is_plan_valid(Time now) const {
+  return now < plan_.valid_until && plan_.router_version == router_.version() &&
+         std::ranges::all_of(plan_.brokers, [&](const auto& one) {
+           return requests_.is_up(one.first) && !requests_.is_silent(now, one.first);
+         });
+}
+
+void ConsumerCore::make_plan(Time now) {
+  plan_ = {{}, plan_.number + 1, router_.version(), now.plus_ms(kPlanMs)};
   for (auto& [where, partition] : partitions_) {
-    if (partition.paused || now < partition.retry_at) continue;
+    partition.address.clear();
+    if (partition.paused) continue;
+    if (now < partition.retry_at) {
+      drop_plan();
+      continue;
+    }
     // Reading on at the same offset of another log would skip its first records; at 0, none.
     if (auto replaced = router_.why_replaced(where.topic, partition.topic);
         replaced && partition.next > 0) {
@@ -93,9 +113,11 @@ std::map<std::string, std::vector<TopicPartition>> ConsumerCore::by_leader(Time 
     if (!address.empty() && requests_.is_up(address)) {
       partition.refresh_backoff.reset();
       partition.refresh_at = {};
-      leaders[address].push_back(where);
+      plan_.brokers[address].push_back(where);
+      partition.address = std::move(address);
       continue;
     }
+    drop_plan();
     if (auto gone = router_.why_gone(where)) {
       Asked asked{where, {}, {}, partition.generation, partition.next};
       stop(asked, partition, std::move(*gone));
@@ -107,7 +129,15 @@ std::map<std::string, std::vector<TopicPartition>> ConsumerCore::by_leader(Time 
     if (!first || address.empty()) router_.want(where.topic);
     partition.refresh_at = now.plus_ms(partition.refresh_backoff.next_ms());
   }
-  return leaders;
+}
+
+uint64_t ConsumerCore::buffered_from(const std::string& address) const {
+  uint64_t bytes = 0;
+  for (const TopicPartition& where : buffering_) {
+    const Partition& partition = partitions_.at(where);
+    if (partition.address == address) bytes += partition.buffered;
+  }
+  return bytes;
 }
 
 std::string ConsumerCore::address_for(const TopicPartition& where) const {
@@ -130,6 +160,7 @@ void ConsumerCore::check_follower(Partition& partition) {
 
 void ConsumerCore::avoid_followers() {
   leaders_only_until_ = now_.plus_ms(kAvoidFollowersMs);
+  drop_plan();
   for (auto& [where, partition] : partitions_) partition.follower.clear();
 }
 
@@ -147,10 +178,11 @@ void ConsumerCore::doubt_silent(Time now) {
 void ConsumerCore::turn(Time now) {
   now_ = now;
   doubt_silent(now);
-  auto leaders = by_leader(now);
+  if (!is_plan_valid(now)) make_plan(now);
+  const auto& leaders = plan_.brokers;
   std::erase_if(sessions_, [&](const auto& one) { return !leaders.contains(one.first); });
   std::erase_if(rotation_, [&](const auto& one) { return !leaders.contains(one.first); });
-  for (auto& [address, partitions] : leaders) {
+  for (const auto& [address, partitions] : leaders) {
     if (throttles_.is_paused(now, address)) continue;
     auto waiting = fetches_.find(address);
     if (waiting != fetches_.end()) {
@@ -165,10 +197,7 @@ void ConsumerCore::turn(Time now) {
     // What is buffered and what may come stay within two answers' worth over all leaders.
     uint64_t share = config_.fetch_max_bytes / leaders.size();
     if (auto slow = slow_.find(address); slow != slow_.end()) share = std::min(share, slow->second);
-    uint64_t buffered = 0;
-    for (const TopicPartition& where : partitions) buffered += partitions_[where].buffered;
-    if (buffered > share) continue;
-    fetch(now, address, std::move(partitions), std::max<uint64_t>(share, 1));
+    if (buffered_from(address) <= share) fetch(now, address, std::max<uint64_t>(share, 1));
   }
 }
 
@@ -178,28 +207,40 @@ std::vector<ConsumerCore::Asked> ConsumerCore::Fetch::all() const {
   return partitions;
 }
 
-ConsumerCore::Session ConsumerCore::take_session(const std::string& address,
-                                                 std::vector<TopicPartition>& partitions) {
+ConsumerCore::Session ConsumerCore::take_session(const std::string& address) {
+  const std::vector<TopicPartition>& partitions = plan_.brokers.at(address);
   if (auto kept = sessions_.extract(address)) {
-    std::vector<TopicPartition> active;
-    for (const TopicPartition& where : partitions) {
-      if (partitions_.at(where).parked_in != kept.mapped().serial) active.push_back(where);
+    Session& session = kept.mapped();
+    if (std::exchange(session.plan, plan_.number) != plan_.number) {
+      session.active.clear();
+      for (const TopicPartition& where : partitions) {
+        if (partitions_.at(where).parked_in != session.serial)
+          session.active.insert(session.active.end(), where);
+      }
     }
-    if (active.size() + kept.mapped().parked.size() == partitions.size()) {
-      partitions = std::move(active);
-      return std::move(kept.mapped());
-    }
+    if (session.active.size() + session.parked.size() == partitions.size())
+      return std::move(session);
   }
-  return {.serial = ++last_serial_};
+  return {.serial = ++last_serial_,
+          .active = {partitions.begin(), partitions.end()},
+          .plan = plan_.number};
 }
 
 void ConsumerCore::set_parked(Session& session, const Asked& asked, bool is_parked) {
-  if (Partition* partition = current(asked)) partition->parked_in = is_parked ? session.serial : 0;
-  if (is_parked) session.parked[asked.wire_where] = asked;
+  if (Partition* partition = current(asked)) {
+    partition->parked_in = is_parked ? session.serial : 0;
+  } else {
+    drop_plan();
+  }
+  if (is_parked) {
+    session.parked[asked.wire_where] = asked;
+    session.active.erase(asked.where);
+  } else {
+    session.active.insert(asked.where);
+  }
 }
 
-void ConsumerCore::fetch(Time now, const std::string& address,
-                         std::vector<TopicPartition> partitions, uint64_t share) {
+void ConsumerCore::fetch(Time now, const std::string& address, uint64_t share) {
   wire::FetchRequest request;
   request.max_wait_ms = static_cast<uint32_t>(config_.fetch_max_wait.count());
   request.min_bytes = config_.fetch_min_bytes;
@@ -211,14 +252,17 @@ void ConsumerCore::fetch(Time now, const std::string& address,
   if (now >= leaders_only_until_) request.rack = config_.client_rack;
   Fetch& fetch = fetches_[address];
   fetch.bytes = share;
-  fetch.session = take_session(address, partitions);
+  fetch.session = take_session(address);
   request.may_park = request.max_wait_ms > 0;
   request.session = fetch.session.id;
   TopicPartition& last = rotation_[address];
-  auto begin = std::upper_bound(partitions.begin(), partitions.end(), last);
-  std::vector<TopicPartition> order(begin, partitions.end());
-  order.insert(order.end(), partitions.begin(), begin);
-  if (order.size() > kMaxItems) order.resize(kMaxItems);
+  const std::set<TopicPartition>& partitions = fetch.session.active;
+  std::vector<TopicPartition> order;
+  for (auto next = partitions.upper_bound(last);
+       order.size() < std::min(partitions.size(), kMaxItems); ++next) {
+    if (next == partitions.end()) next = partitions.begin();
+    order.push_back(*next);
+  }
   for (const TopicPartition& where : order) {
     const Partition& partition = partitions_[where];
     const TopicRoute* route = router_.topic(where.topic);
@@ -303,6 +347,7 @@ void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& it
                            std::vector<Bytes> frames, const std::string& address) {
   Partition* partition = current(asked);
   if (partition == nullptr) return;
+  if (item.error || !item.follower_address.empty()) drop_plan();
   auto start = static_cast<int64_t>(item.log_start.value);
   bool is_gone = item.error && (item.error->code == strandlog::Code::kExpired ||
                                 item.error->code == strandlog::Code::kLost);
@@ -334,7 +379,10 @@ void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& it
       static_cast<int64_t>((is_committed ? item.stable_end : item.high_watermark).value);
   if (bytes == 0) {
     partition->answered();
-    if (config_.fetch_max_wait.count() == 0) partition->retry_at = now_.plus_ms(kIdlePauseMs);
+    if (config_.fetch_max_wait.count() == 0) {
+      partition->retry_at = now_.plus_ms(kIdlePauseMs);
+      drop_plan();
+    }
     return tell_end(asked, *partition, item);
   }
   int64_t next = offset_after(frames, asked.group, asked.from, item.is_compacted);
@@ -349,8 +397,11 @@ void ConsumerCore::on_item(const Asked& asked, const wire::FetchAnswer::Item& it
   }
   partition->answered();
   partition->next = next;
-  partition->parked_in = 0;  // another broker may watch its old position
+  // Another broker may watch its old position, or the topic may have been replaced meanwhile.
+  const bool was_parked = std::exchange(partition->parked_in, 0) != 0;
+  if (was_parked || router_.why_replaced(asked.where.topic, partition->topic)) drop_plan();
   partition->buffered += bytes;
+  buffering_.insert(asked.where);
   sink_.deliver({asked.where,
                  asked.generation,
                  asked.wire_where.topic,
@@ -430,17 +481,20 @@ void ConsumerCore::unanswered(const TopicPartition& where, Partition& partition)
 }
 
 void ConsumerCore::retry(Partition& partition, const std::string& topic, bool at_once) {
+  drop_plan();
   if (!at_once) router_.want(topic);
   partition.retry_at = now_.plus_ms(partition.backoff.next_ms(at_once));
 }
 
 void ConsumerCore::stop(const Asked& asked, Partition& partition, Error error) {
   partition.paused = true;
+  drop_plan();
   sink_.trouble({asked.where, asked.generation, asked.from, std::move(error)});
 }
 
 Time ConsumerCore::next_deadline() const {
   Time next = throttles_.next_deadline(now_);
+  if (now_ < plan_.valid_until) return next;  // no partition waits
   for (const auto& [where, partition] : partitions_) {
     if (partition.paused) continue;
     if (partition.retry_at > now_) next = std::min(next, partition.retry_at);

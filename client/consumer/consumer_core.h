@@ -61,6 +61,8 @@ class ConsumerCore {
   Time next_deadline() const;
   /// Without the positions, which only the application's thread knows.
   std::map<TopicPartition, ConsumerStatistics> statistics() const;
+  /// How often it has visited all partitions to find their brokers.
+  uint64_t plans() const { return plan_.number; }
 
  private:
   struct Partition {
@@ -69,6 +71,7 @@ class ConsumerCore {
     TopicId topic;  ///< as in StartAt
     uint64_t buffered = 0;
     uint64_t parked_in = 0;  ///< a Session::serial
+    std::string address;     ///< that the plan reads it from; empty: none
     bool paused = false;     ///< after trouble
     Time retry_at;
     Time refresh_at;
@@ -101,6 +104,8 @@ class ConsumerCore {
     uint64_t id = 0;  ///< from the last response
     uint64_t serial = 0;
     std::map<wire::TopicPartition, Asked> parked = {};
+    std::set<TopicPartition> active = {};  ///< the broker's other partitions
+    uint64_t plan = 0;  ///< the Plan::number for which `parked` and `active` are all of them
   };
   struct Fetch {
     uint64_t request = 0;
@@ -111,6 +116,19 @@ class ConsumerCore {
     std::vector<Asked> all() const;
   };
 
+  /// Which broker is asked for which partitions. Making it visits all of them, so it is kept until
+  /// something other than records arrives.
+  struct Plan {
+    std::map<std::string, std::vector<TopicPartition>> brokers;
+    uint64_t number = 0;
+    uint64_t router_version = 0;
+    Time valid_until;  ///< past while a partition waits for a broker or a retry
+  };
+
+  bool is_plan_valid(Time now) const;
+  void make_plan(Time now);
+  void drop_plan() { plan_.valid_until = {}; }
+  uint64_t buffered_from(const std::string& address) const;
   void begin(const TopicPartition& where, const StartAt& start);
   void tell_end(const Asked& asked, Partition& partition, const wire::FetchAnswer::Item& item);
   std::string address_for(const TopicPartition& where) const;
@@ -119,11 +137,9 @@ class ConsumerCore {
   void check_follower(Partition& partition);
   /// After a follower has failed, all partitions are read from their leaders for a while.
   void avoid_followers();
-  std::map<std::string, std::vector<TopicPartition>> by_leader(Time now);
-  void fetch(Time now, const std::string& address, std::vector<TopicPartition> partitions,
-             uint64_t share);
-  /// Removes the parked ones from `partitions`. The session is new if it has any other partition.
-  Session take_session(const std::string& address, std::vector<TopicPartition>& partitions);
+  void fetch(Time now, const std::string& address, uint64_t share);
+  /// The session is new if it has parked a partition that is not read from this broker any more.
+  Session take_session(const std::string& address);
   void set_parked(Session& session, const Asked& asked, bool is_parked);
   void on_reply(const std::string& address, Reply reply);
   void learn_pace(const std::string& address, uint64_t asked_for, const Reply& reply);
@@ -145,6 +161,8 @@ class ConsumerCore {
   Throttles throttles_;
   Time leaders_only_until_;
   std::map<TopicPartition, Partition> partitions_;
+  std::set<TopicPartition> buffering_;  ///< those with delivered bytes that are not released
+  Plan plan_;
   std::map<std::string, Fetch> fetches_;     ///< by leader address
   std::map<std::string, Session> sessions_;  ///< of the leaders without a fetch
   uint64_t last_serial_ = 0;

@@ -119,6 +119,7 @@ void Router::want_if_older(const std::string& name, int64_t age_ms) {
 }
 
 void Router::learn(const std::string& name, uint32_t partition, const wire::WireError& error) {
+  ++version_;
   auto told = told_.find(name);
   if (told == told_.end() || !told->second.route ||
       partition >= told->second.route->partitions.size()) {
@@ -173,6 +174,7 @@ bool Router::brings_news(const wire::MetadataAnswer& answer) const {
 }
 
 void Router::absorb(const wire::MetadataAnswer& answer, const Question& question) {
+  ++version_;
   if (!answer.cluster.is_nil()) requests_.set_cluster(answer.cluster);
   for (const auto& broker : answer.brokers) {
     addresses_[broker.address.broker] = broker.address.client_address;

@@ -70,6 +70,8 @@ class Router {
   uint64_t lookup(Time now, const std::string& topic, size_t partitions, Time deadline,
                   LookupHandler handler, Time since = {});
   void cancel(uint64_t lookup) { lookups_.erase(lookup); }
+  /// It rises whenever a route or an address may have changed.
+  uint64_t version() const { return version_; }
   void turn(Time now);
   Time next_deadline() const;
 
@@ -132,6 +134,7 @@ class Router {
   AnyBroker& any_;
   RequestTable& requests_;
   Time now_;
+  uint64_t version_ = 0;
   std::map<std::string, Told> told_;  ///< by topic
   /// The newest catalog_index of what was forgotten: nothing older is believed of other topics.
   uint64_t forgotten_index_ = 0;

@@ -7,6 +7,7 @@ import os
 import pathlib
 import signal
 import statistics
+import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -64,6 +65,17 @@ def sessionless(programs: str) -> Figures:
             sent += 550
             reader.client.close()
     return figures
+
+
+def consumer(programs: str) -> Figures:
+    """The C++ library of this build, also against the baseline's brokers."""
+    with Probed(programs, 1) as k:
+        k.create("t", 4000)
+        command = [os.path.join(c.BIN, "consumer_width"), k.servers, "t"]
+        return {
+            f"client µs per record, {assigned} assigned": float(subprocess.check_output([*command, assigned]))
+            for assigned in ("1", "4000")
+        }
 
 
 def catch_up(programs: str) -> Figures:
@@ -188,6 +200,7 @@ PARTS = {
         padding,
         opens,
         sessionless,
+        consumer,
         catch_up,
         catch_up_memory,
         wide_load,

@@ -120,6 +120,23 @@ TEST(ConsumerCore, NamesAParkedPartitionAgainAfterALostSessionOrASeek) {
   EXPECT_EQ(after_seek.body<wire::FetchRequest>().session, 0U);
 }
 
+TEST(ConsumerCore, RecordsDoNotMakeItVisitAllPartitions) {
+  ConsumerTester consumer;
+  consumer.assign({{0, 0}, {1, 0}});
+  Asked asked = consumer.park(consumer.world.take(), 1, 7);
+  const uint64_t plans = consumer.core.plans();
+  for (uint64_t offset = 0; offset < 20; ++offset) {
+    ASSERT_EQ(ConsumerTester::text(asked), "0@" + std::to_string(offset));
+    wire::FetchAnswer answer{{}, 7, 7};
+    answer.items.emplace_back().where = asked.body<wire::FetchRequest>().items.front().where;
+    answer.items.back().frames = 1;
+    consumer.world.answer(asked, answer, {Bytes::take(data_entry(group_of(0), offset, {"a"}))});
+    consumer.world.settle();
+    asked = consumer.world.take();
+  }
+  EXPECT_EQ(consumer.core.plans(), plans);
+}
+
 TEST(ConsumerCore, FetchesOnBehindWhatItGot) {
   ConsumerTester consumer;
   consumer.assign({{0, 0}});
