@@ -13,6 +13,8 @@ strandlog_library(client_core
     admin/admin_settings.cc
     admin/admin_transactions.cc
     admin/founding.cc
+    admin/health_findings.cc
+    admin/health_survey.cc
     admin/log_trim.cc
     admin/restoration.cc
     client.cc

@@ -11,7 +11,6 @@ strandlog_library(tools
     cli/admin/events.cc
     cli/admin/group.cc
     cli/admin/health.cc
-    cli/admin/health_survey.cc
     cli/admin/losses.cc
     cli/admin/offsets.cc
     cli/admin/orphans.cc

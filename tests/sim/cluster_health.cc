@@ -1,8 +1,9 @@
 // I48: the verdicts of the real health rules, compared with what the cluster then does.
 #include <algorithm>
 
+#include "client/admin/health_survey.h"
 #include "tests/sim/cluster.h"
-#include "tools/cli/admin/health_survey.h"
+#include "tools/cli/admin/health.h"
 
 namespace strandlog::sim {
 namespace {
@@ -11,7 +12,7 @@ constexpr int64_t kBecomesHealthyMs = 60'000;
 constexpr int64_t kHealthyWriteMs = 15'000;
 constexpr int64_t kNoticeCutMs = 4000;
 
-class SimHealthSource : public tools::HealthSource {
+class SimHealthSource : public client::HealthSource {
  public:
   explicit SimHealthSource(SimCluster& cluster) : cluster_(cluster) {}
   client::Result<client::ClusterDescription> describe_cluster() override {
@@ -37,9 +38,9 @@ class SimHealthSource : public tools::HealthSource {
 
 std::vector<std::string> SimCluster::health_reasons(size_t if_stop) {
   SimHealthSource source(*this);
-  const auto health = tools::survey_health(
+  const auto health = client::survey_health(
       source, if_stop == 0 ? std::nullopt : std::optional(static_cast<int32_t>(if_stop)));
-  return health.ok() ? health->reasons : std::vector{health.error().text};
+  return health.ok() ? tools::judge(*health).reasons : std::vector{health.error().text};
 }
 
 void SimCluster::expect_healthy() {

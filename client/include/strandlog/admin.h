@@ -326,6 +326,18 @@ struct TransactionDescription {
   std::vector<std::string> groups;
 };
 
+enum class HealthScope {
+  kAll,
+  /// Leaves out what makes no stop of a broker less safe: queues, links, limits and racks.
+  kReplication,
+};
+
+struct ClusterHealth {
+  bool is_healthy = false;
+  bool is_available = false;              ///< every partition has a leader
+  std::vector<std::string> reasons = {};  ///< why it is not healthy
+};
+
 struct Histogram {
   uint64_t count = 0, sum = 0, p50 = 0, p99 = 0, p999 = 0, max = 0;
 };
@@ -437,6 +449,8 @@ class STRANDLOG_API Admin {
   Result<void> alter_defaults(const DefaultsChange& change);
 
   Result<ClusterDescription> describe_cluster();
+  /// The verdict of `strandlog health`.
+  Result<ClusterHealth> health(HealthScope scope = HealthScope::kAll);
   /// kNotFound when the cluster has no such broker (any more).
   Result<BrokerDetails> describe_broker(int32_t broker);
   /// Its leaderships go to others and stay away, and it is given nothing new; its data stays.

@@ -6,8 +6,8 @@
 
 #include "base/printable.h"
 #include "base/version.h"
+#include "client/admin/health_survey.h"
 #include "tools/cli/admin/broker.h"
-#include "tools/cli/admin/health_survey.h"
 #include "tools/cli/backup/restoring.h"
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/cluster_ready.h"
@@ -204,34 +204,13 @@ Result<Exit> show_status(Invocation& invocation) {
   return Exit::kDone;
 }
 
-class AdminSource : public HealthSource {
- public:
-  explicit AdminSource(client::Admin& admin) : admin_(admin) {}
-  client::Result<client::ClusterDescription> describe_cluster() override {
-    return admin_.describe_cluster();
-  }
-  client::Result<client::BrokerStatus> broker_status(
-      const client::BrokerDescription& broker) override {
-    return admin_.broker_status(broker.address,
-                                broker.alive ? std::nullopt : std::optional(kSilentPatience));
-  }
-  client::Result<std::vector<client::TopicDescription>> describe_topics() override {
-    return admin_.describe_topics();
-  }
-  client::Result<client::TopicDescription> describe_catalog() override {
-    return admin_.describe_topic("__catalog");
-  }
-  void pause(int64_t ms) override { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); }
-
- private:
-  client::Admin& admin_;
-};
-
 /// `if_stop`: what it would be without this broker.
 Result<Health> measure(client::Admin& admin, const std::optional<int32_t>& if_stop) {
   if (if_stop) TRY(lift(admin.describe_broker(*if_stop)));
-  AdminSource source(admin);
-  return survey_health(source, if_stop);
+  client::AdminHealthSource source(
+      admin, [](int64_t ms) { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); });
+  ASSIGN(const HealthFindings findings, lift(survey_health(source, if_stop)));
+  return judge(findings);
 }
 
 /// A broker may not have heard yet of a leader elected just now: bad news is looked at again.

@@ -1,4 +1,4 @@
-#include "tools/cli/admin/health_survey.h"
+#include "client/admin/health_survey.h"
 
 #include <algorithm>
 #include <functional>
@@ -7,18 +7,18 @@
 
 #include "base/mutant.h"
 #include "base/version.h"
-#include "tools/cli/frame/ask.h"
+#include "client/rpc/error.h"
 
-namespace strandlog::tools {
+namespace strandlog::client {
 namespace {
 
-using DescribedTopics = std::vector<client::TopicDescription>;
+using DescribedTopics = std::vector<TopicDescription>;
 
 constexpr int kMostSilentAsked = 3;
 constexpr int kCatchUpChecks = 10;
 constexpr int64_t kCatchUpPauseMs = 300;
 
-Statuses ask_brokers(HealthSource& source, const client::ClusterDescription& cluster) {
+Statuses statuses_of_brokers(HealthSource& source, const ClusterDescription& cluster) {
   Statuses statuses;
   int silent = 0;
   for (const auto& broker : cluster.brokers) {
@@ -39,8 +39,10 @@ void for_each_replica(DescribedTopics& topics, const Visit& visit) {
 
 /// With the catalog. An older leader reports "behind" for one missing entry, which means nothing.
 Result<DescribedTopics> describe_everything(HealthSource& source,
-                                            const client::ClusterDescription& cluster) {
-  ASSIGN(DescribedTopics topics, lift(source.describe_topics()));
+                                            const ClusterDescription& cluster) {
+  auto described = source.describe_topics();
+  if (!described.ok()) return described;
+  DescribedTopics topics = std::move(*described);
   if (auto catalog = source.describe_catalog(); catalog.ok()) topics.push_back(std::move(*catalog));
   std::set<std::optional<int32_t>> older;
   for (const auto& broker : cluster.brokers) {
@@ -52,9 +54,9 @@ Result<DescribedTopics> describe_everything(HealthSource& source,
   return topics;
 }
 
-uint64_t commit_index_of(const client::PartitionDescription& partition) {
+uint64_t commit_index_of(const PartitionDescription& partition) {
   std::vector<uint64_t> matches(partition.replicas.size());
-  std::ranges::transform(partition.replicas, matches.begin(), &client::ReplicaDescription::match);
+  std::ranges::transform(partition.replicas, matches.begin(), &ReplicaDescription::match);
   std::ranges::sort(matches, std::greater());
   return matches.at(matches.size() / 2);
 }
@@ -81,36 +83,54 @@ Result<InDanger> check_stop(HealthSource& source, const HealthFindings& findings
     found = in_danger();
     if (found.partitions.empty() || checks == kCatchUpChecks) return found;
     source.pause(kCatchUpPauseMs);
-    ASSIGN(topics, describe_everything(source, findings.cluster));
+    auto again = describe_everything(source, findings.cluster);
+    if (!again.ok()) return again.error();
+    topics = std::move(*again);
   }
 }
 
 }  // namespace
 
-Result<Health> survey_health(HealthSource& source, std::optional<int32_t> if_stop) {
+Result<HealthFindings> survey_health(HealthSource& source, std::optional<int32_t> if_stop) {
   HealthFindings findings;
-  ASSIGN(findings.cluster, lift(source.describe_cluster()));
-  TRY(require_all_topics(findings.cluster));
-  findings.statuses = ask_brokers(source, findings.cluster);
+  auto cluster = source.describe_cluster();
+  if (!cluster.ok()) return cluster.error();
+  if (cluster->may_hide_topics)
+    return public_error(strandlog::Code::kDenied,
+                        "a health check must see all topics, and this user has no describe "
+                        "permission on topic \"*\"");
+  findings.cluster = std::move(*cluster);
+  findings.statuses = statuses_of_brokers(source, findings.cluster);
   for (const auto& [broker, status] : findings.statuses) {
-    if (!status.ok() && status.error().code == client::Code::kDenied) return lifted(status.error());
+    if (!status.ok() && status.error().code == Code::kDenied) return status.error();
   }
   findings.in_danger.broker = if_stop;
   if (findings.cluster.catalog_leader == 0) {
     findings.unlisted = "listing all topics requires a controller";
-    return judge(findings);
+    return findings;
   }
   auto topics = describe_everything(source, findings.cluster);
   if (!topics.ok()) {
     findings.unlisted = topics.error().text;
-    return judge(findings);
+    return findings;
   }
   for (const auto& topic : *topics)
     (topic.name == "__catalog" ? findings.catalog : findings.partitions).add(topic);
   if (if_stop) {
-    ASSIGN(findings.in_danger, check_stop(source, findings, std::move(*topics), *if_stop));
+    auto in_danger = check_stop(source, findings, std::move(*topics), *if_stop);
+    if (!in_danger.ok()) return in_danger.error();
+    findings.in_danger = std::move(*in_danger);
   }
-  return judge(findings);
+  return findings;
 }
 
-}  // namespace strandlog::tools
+Result<ClusterHealth> Admin::health(HealthScope scope) {
+  AdminHealthSource source(*this, nullptr);  // only the check of a stop pauses
+  const auto findings = survey_health(source, std::nullopt);
+  if (!findings.ok()) return findings.error();
+  const HealthVerdict verdict = judge_health(facts_of(*findings, scope));
+  return ClusterHealth{verdict.state == HealthState::kHealthy,
+                       verdict.state != HealthState::kUnavailable, verdict.reasons};
+}
+
+}  // namespace strandlog::client
