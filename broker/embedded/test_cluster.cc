@@ -40,6 +40,7 @@ class __attribute__((visibility("hidden"))) TestCluster::Impl {
   Result<void> check(int id) const;
   Result<void> make_root();
   Result<void> configure(int id);
+  client::Result<client::Client> connect() const;
   Result<void> initialize() const;
 
   const pid_t process_ = ::getpid();
@@ -95,10 +96,14 @@ Result<void> TestCluster::Impl::start() {
   return await(Stage::kReady);
 }
 
-Result<void> TestCluster::Impl::initialize() const {
+client::Result<client::Client> TestCluster::Impl::connect() const {
   // The environment may name a key file for another cluster.
-  auto connected = client::Client::connect(
-      {.servers = addresses("listen"), .allow_plaintext = true, .on_log = options_.on_log});
+  return client::Client::connect(
+      {.servers = addresses("listen"), .on_log = options_.on_log, .reads_environment = false});
+}
+
+Result<void> TestCluster::Impl::initialize() const {
+  auto connected = connect();
   const auto done = connected.ok() ? connected->admin().initialize_if_needed(addresses("listen"))
                                    : connected.error();
   if (done.ok()) return {};

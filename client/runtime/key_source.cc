@@ -21,8 +21,9 @@ std::string variable(const char* name) {
 
 Result<KeySource> KeySource::open(const ClientConfig& config) {
   KeySource source;
-  const std::string path =
-      config.key_file.empty() ? variable("STRANDLOG_KEY_FILE") : config.key_file;
+  const std::string path = config.key_file.empty() && config.reads_environment
+                               ? variable("STRANDLOG_KEY_FILE")
+                               : config.key_file;
   if (path.empty()) return source;
   auto keys = security::KeyFile::read(path);
   if (!keys.ok()) return public_error(keys.error());
@@ -33,7 +34,8 @@ Result<KeySource> KeySource::open(const ClientConfig& config) {
     source.path_ = std::filesystem::absolute(path, failure);
   const auto allows =
       parse_option_text({.type = OptionType::kBool}, variable("STRANDLOG_ALLOW_PLAINTEXT"));
-  source.allows_plaintext_ = config.allow_plaintext || (allows.ok() && *allows != 0);
+  source.allows_plaintext_ =
+      config.allow_plaintext || (config.reads_environment && allows.ok() && *allows != 0);
   return source;
 }
 

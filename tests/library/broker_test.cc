@@ -169,5 +169,11 @@ TEST(TestCluster, EveryBrokerCanBeWipedInTurn) {
   ASSERT_DONE(cluster.stop());
 }
 
+TEST(TestCluster, IgnoresTheKeyFileOfTheEnvironment) {
+  ::setenv("STRANDLOG_KEY_FILE", "/no/such/key", 1);
+  EXPECT_EQ(outcome(TestCluster::start({.timeout = kPatience})), "ok");
+  ::unsetenv("STRANDLOG_KEY_FILE");
+}
+
 }  // namespace
 }  // namespace strandlog::client

@@ -36,6 +36,7 @@ struct ClientConfig {
   LogCallback on_log = {};               ///< without it, messages go to stderr
   /// It runs on the library's thread, like a producer's callback.
   std::function<void(const ConnectionEvent&)> on_connection = {};
+  bool reads_environment = true;  ///< false: it ignores the two variables above
 };
 
 /// Sets one by its Kafka name ("linger.ms") and a text, as files have them: "5", "5ms", "128KiB",
