@@ -42,23 +42,6 @@ bool awaits_feature_level(const broker::Shard& shard) {
   });
 }
 
-/// A partition that was created while a broker was down gets its last replicas later.
-bool has_all_replicas(const broker::Catalog& catalog) {
-  const auto is_whole = [&](const broker::CatalogPartition& one) {
-    return one.replicas.size() >= std::min<size_t>(one.copies, catalog.brokers().size()) &&
-           !one.move && std::ranges::none_of(one.replicas, [&](const auto& replica) {
-             return catalog.is_lost(replica);
-           });
-  };
-  const auto* own = catalog.partition(broker::kCatalogPartition);
-  return own != nullptr && is_whole(*own) &&
-         std::ranges::all_of(catalog.topics(), [&](const auto& topic) {
-           return std::ranges::all_of(topic.second.partitions, [&](const auto& one) {
-             return one.created && is_whole(one);
-           });
-         });
-}
-
 }  // namespace
 
 client::Error to_public(const Error& error) {
@@ -208,9 +191,8 @@ void Broker::Impl::on_turn(const broker::Shard& shard) {
     obstacle_ = "the cluster has not reached its feature level";
   } else {
     was_ready_ = true;
-    const bool is_led = shard.is_led_everywhere();
-    stage_ = is_led && has_all_replicas(shard.catalog()) ? Stage::kHealthy : Stage::kReady;
-    obstacle_ = is_led ? "a partition lacks a replica" : "a partition has no leader";
+    stage_ = shard.is_led_everywhere() ? Stage::kLed : Stage::kReady;
+    obstacle_ = "a partition has no leader";
   }
   changed_.notify_all();
 }

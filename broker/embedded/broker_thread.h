@@ -21,7 +21,7 @@ inline client::Result<void> to_public(const Result<void>& result) {
 
 class __attribute__((visibility("hidden"))) Broker::Impl : private broker::NodeHost {
  public:
-  enum class Stage { kOpen, kReady, kHealthy };
+  enum class Stage { kOpen, kReady, kLed };
   enum class End { kNone, kOrderly, kCrash };
 
   /// Does not wait for the thread. The last copy of the pointer stops the broker.

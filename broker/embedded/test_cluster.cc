@@ -33,6 +33,7 @@ class __attribute__((visibility("hidden"))) TestCluster::Impl {
   Result<void> wipe(int id);
   Result<void> restart(int id);
   Result<void> await(Stage stage);
+  client::Result<void> await_health();
   std::vector<std::string> addresses(const std::string& setting) const;
   std::string address_list(const std::string& setting) const;
 
@@ -120,6 +121,24 @@ Result<void> TestCluster::Impl::await(Stage stage) {
   return {};
 }
 
+client::Result<void> TestCluster::Impl::await_health() {
+  constexpr std::chrono::milliseconds kBetweenChecks{50};
+  SystemClock clock;
+  const Time began = clock.now();
+  if (const auto led = await(Stage::kLed); !led.ok()) return to_public(led.error());
+  auto connected = connect();
+  if (!connected.ok()) return connected.error();
+  for (;;) {
+    const auto health = connected->admin().health(client::HealthScope::kReplication);
+    if (health.ok() && health->is_healthy) return {};
+    if (std::chrono::milliseconds((clock.now().us - began.us) / 1000) >= options_.timeout)
+      return to_public(
+          Error{Code::kTimeout, "the cluster is not healthy: " +
+                                    (health.ok() ? health->reasons.front() : health.error().text)});
+    std::this_thread::sleep_for(kBetweenChecks);
+  }
+}
+
 Result<void> TestCluster::Impl::check(int id) const {
   if (::getpid() != process_)
     return Error{Code::kClosed, "this cluster belongs to the parent process"};
@@ -198,8 +217,9 @@ client::Result<void> TestCluster::stop(int broker) {
 }
 client::Result<void> TestCluster::wipe(int broker) { return to_public(impl_->wipe(broker)); }
 client::Result<void> TestCluster::restart(int broker) { return to_public(impl_->restart(broker)); }
-client::Result<void> TestCluster::wait_until_healthy() {
-  return to_public(impl_->await(Impl::Stage::kHealthy));
+client::Result<void> TestCluster::wait_until_healthy() { return impl_->await_health(); }
+client::Result<void> TestCluster::wait_for_leaders() {
+  return to_public(impl_->await(Impl::Stage::kLed));
 }
 client::Result<void> TestCluster::stop() { return to_public(impl_->end_all(Impl::End::kOrderly)); }
 

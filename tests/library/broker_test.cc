@@ -175,5 +175,16 @@ TEST(TestCluster, IgnoresTheKeyFileOfTheEnvironment) {
   ::unsetenv("STRANDLOG_KEY_FILE");
 }
 
+TEST(TestCluster, IsNotHealthyWhileAWipedBrokerIsDown) {
+  TestCluster cluster = TestCluster::start({.timeout = 20s}).value();
+  Admin admin = connect_to(cluster.servers()).admin();
+  ASSERT_DONE(admin.create_topic({"t", 1, 3}));
+  ASSERT_DONE(cluster.wipe(1));
+  ASSERT_DONE(cluster.wait_for_leaders());
+  EXPECT_THAT(outcome(cluster.wait_until_healthy()), HasSubstr("broker 1"));
+  const ClusterHealth health = admin.health().value();
+  EXPECT_TRUE(health.is_available && !health.is_healthy);
+}
+
 }  // namespace
 }  // namespace strandlog::client

@@ -180,7 +180,7 @@ MAY_BE_REAL = (
     r"broker/daemon/(security_files|token_keys|job_threads|source_threads)\..*|broker/http/.*|tools/.*|examples/.*|tests/(e2e|bench|chaos)/.*|"
     r"tests/\w+/(system_env|mailbox|posix_disk|zmq_\w+|log_writer|runtime|rocks_state_store)_test\.cc|"
     r"broker/daemon/heap_trimmer\..*|tests/broker/daemon/heap_trimmer_test\.cc|"
-    r"broker/embedded/broker_thread\..*|tests/library/.*|tests/broker/http_server_test\.cc|"
+    r"broker/embedded/(broker_thread|test_cluster)\..*|tests/library/.*|tests/broker/http_server_test\.cc|"
     r"wire/stream/io_thread\..*|wire/source/connection\..*|tests/wire/stream_server_test\.cc|"
     r"tests/(client/tiny_broker|wire/node)\.h"
 )

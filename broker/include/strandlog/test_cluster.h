@@ -40,9 +40,12 @@ class STRANDLOG_API TestCluster {
   /// Stops it if it runs, and starts it. Returns when its ports are open.
   client::Result<void> restart(int broker);
 
-  /// Waits until the running brokers are ready, and every partition has a leader and all its
-  /// replicas. Call it before wiping the next broker.
+  /// Waits until Admin::health() finds no fault with the replication: all brokers run, and every
+  /// partition has a leader and all its replicas in sync. Call it before wiping the next broker.
   client::Result<void> wait_until_healthy();
+  /// Waits until the running brokers are ready and every partition has a leader. Others may be
+  /// down.
+  client::Result<void> wait_for_leaders();
   /// Stops all brokers, and returns the first failure of one.
   client::Result<void> stop();
 
