@@ -318,6 +318,12 @@ ClusterId Shard::cluster() const {
   return cluster_->founding.is_durable() ? broker_state_.cluster : ClusterId{};
 }
 
+bool Shard::knows_other_members() const {
+  return catalog_.brokers().size() > 1 || std::ranges::any_of(replicas_.all(), [](const auto& one) {
+           return one.second.group && one.second.group->membership().all().size() > 1;
+         });
+}
+
 // A leader repeats that it leads, and knows within a second when no majority hears it any more.
 bool Shard::is_led_everywhere() const {
   std::set<GroupId> led_here;

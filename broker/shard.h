@@ -66,6 +66,8 @@ class Shard {
   bool is_led_everywhere() const;
   /// Nor is any replica on its way, nor one of a topic lost.
   bool has_all_copies() const;
+  /// What it has stored names another broker. That is known from the first turn on.
+  bool knows_other_members() const;
   bool has_moves() const { return !catalog_.moving().empty(); }
   uint32_t feature_level() const { return catalog_.feature_level(); }
   const Catalog& catalog() const { return catalog_; }

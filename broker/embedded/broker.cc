@@ -15,8 +15,16 @@ client::Result<Broker> Broker::start(BrokerOptions options) {
   auto launched = Impl::launch(std::move(options));
   if (!launched.ok()) return to_public(launched.error());
   Impl& impl = **launched;
-  const bool is_alone = impl.settings().broker.found_alone;
-  const auto started = impl.await(is_alone ? Impl::Stage::kReady : Impl::Stage::kOpen, timeout);
+  // A recovery cannot be interrupted, so a timeout would only discard it.
+  auto started = impl.await(Impl::Stage::kOpen, std::chrono::milliseconds::max());
+  if (started.ok() && impl.is_seedless_member()) {
+    // The other members may need its address before they can start.
+    constexpr std::chrono::milliseconds kRunningPeersTimeout{3000};
+    started = impl.await(Impl::Stage::kReady, std::min(timeout, kRunningPeersTimeout));
+    if (!started.ok() && started.error().code == Code::kTimeout) started = {};
+  } else if (started.ok() && impl.settings().broker.seeds.empty()) {
+    started = impl.await(Impl::Stage::kReady, timeout);
+  }
   if (!started.ok()) return to_public(started.error());
   return Broker(std::move(*launched));
 }

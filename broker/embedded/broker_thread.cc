@@ -175,6 +175,13 @@ void Broker::Impl::on_state(const std::string& /*state*/) { was_ready_ = false; 
 
 void Broker::Impl::on_turn(const broker::Shard& shard) {
   if (waiters_ == 0 && was_ready_) return;
+  if (!std::exchange(has_turned_, true) && settings_.broker.seeds.empty() &&
+      shard.knows_other_members()) {
+    is_seedless_member_ = true;
+    LOG(kWarn,
+        "this broker belongs to a cluster of several, but has no seeds: set them, or it creates "
+        "another cluster if its directory is lost");
+  }
   // By now RocksDB and OpenSSL have registered their own handlers, which run after this one.
   [[maybe_unused]] static const int registered = broker::run_at_exit(Running::stop_all);
   const std::lock_guard lock(mutex_);

@@ -34,6 +34,8 @@ class __attribute__((visibility("hidden"))) Broker::Impl : private broker::NodeH
   /// On the broker's own threads, it only begins.
   Result<void> end(End how);
   const broker::Settings& settings() const { return settings_; }
+  /// From Stage::kOpen on: its directory names other brokers, but its settings do not.
+  bool is_seedless_member() const { return is_seedless_member_; }
 
  private:
   /// The brokers that exit() must stop before it destroys the static objects of their libraries.
@@ -55,7 +57,9 @@ class __attribute__((visibility("hidden"))) Broker::Impl : private broker::NodeH
   std::atomic<End> ending_ = End::kNone;
   std::atomic<int> waiters_ = 0;
   std::atomic<uint64_t> produced_ = 0;  ///< records; updated while somebody waits
-  bool was_ready_ = false;              ///< of the broker's thread
+  std::atomic<bool> is_seedless_member_ = false;
+  bool has_turned_ = false;  ///< of the broker's thread
+  bool was_ready_ = false;   ///< of the broker's thread
 
   std::mutex mutex_;
   std::condition_variable changed_;

@@ -126,6 +126,30 @@ TEST_F(EmbeddedBroker, AForkedChildDoesNotKeepTheDirectoryLocked) {
   ::waitpid(child, nullptr, 0);
 }
 
+TEST_F(EmbeddedBroker, AClusterThatGrewFromOneStartsAgain) {
+  Lines log;
+  for (const int run : {1, 2}) {
+    std::vector<Broker> brokers;
+    for (const std::string id : {"1", "2", "3"}) {
+      auto started = Broker::start(
+          {.data_dir = root_ + "/" + id,
+           .settings = {{"broker.id", id}, {"seeds", id == "1" ? "" : brokers[0].peer_address()}},
+           .on_log = [&](const LogMessage& one) { log.add(one.text); }});
+      ASSERT_DONE(started);
+      brokers.push_back(*std::move(started));
+    }
+    for (Broker& one : brokers) ASSERT_DONE(one.wait_until_ready(kPatience));
+    Admin admin = connect_to(brokers[0].servers()).admin();
+    ASSERT_DONE(admin.create_topic({"t" + std::to_string(run), 1, 3}));
+    ASSERT_DONE(admin.find_topic("t1"));
+    ASSERT_TRUE(eventually([&] {
+      const auto catalog = admin.describe_topic("__catalog");
+      return catalog.ok() && catalog->partitions.front().replicas.size() == 3;
+    }));
+  }
+  EXPECT_TRUE(log.await("has no seeds"));
+}
+
 TEST(EmbeddedBrokerDeathTest, AProgramMayExitUnderTraffic) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto exit_early = [] {

@@ -18,7 +18,7 @@ struct BrokerOptions {
   /// Without `seeds`, a new broker is a cluster of its own.
   std::map<std::string, std::string> settings = {};
   bool kafka = false;  ///< opens a Kafka port, as the setting listen.kafka does
-  /// A recovery of the directory is not interrupted, so start() can return later than this.
+  /// It begins when the directory is open, because a recovery is not interrupted.
   std::chrono::milliseconds start_timeout{60'000};
   /// Gets the messages from log.level on, which is warn by default. Without it, they go to stderr.
   client::LogCallback on_log = {};
@@ -31,9 +31,10 @@ struct BrokerOptions {
 /// of a fork(). A broken internal invariant aborts the process, because continuing could lose data.
 class STRANDLOG_API Broker {
  public:
-  /// Returns when it serves clients. With `seeds` it returns when its ports are open, because the
-  /// other brokers may start later. kInvalidArgument for a setting, kLocked if another broker has
-  /// the directory, kConflict for a port in use.
+  /// Returns when it serves clients. With `seeds`, or if its directory belongs to a cluster of
+  /// several, it may return when its ports are open, because the other brokers may start later.
+  /// kInvalidArgument for a setting, kLocked if another broker has the directory, kConflict for a
+  /// port in use.
   static client::Result<Broker> start(BrokerOptions options);
   Broker(Broker&&) noexcept;
   Broker& operator=(Broker&&) noexcept;
