@@ -2,6 +2,7 @@
 add_library(strandlog_embedded SHARED
   broker.cc
   broker_thread.cc
+  data_dir.cc
   exit_handlers.cc
   reserved_ports.cc
   test_cluster.cc)

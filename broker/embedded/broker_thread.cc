@@ -9,6 +9,7 @@
 #include "base/descriptors.h"
 #include "base/printable.h"
 #include "broker/daemon/runtime_settings.h"
+#include "broker/embedded/data_dir.h"
 #include "broker/embedded/exit_handlers.h"
 
 namespace strandlog {
@@ -137,6 +138,7 @@ Result<std::shared_ptr<Broker::Impl>> Broker::Impl::launch(BrokerOptions options
   if (self->control_ < 0 || !has_free_descriptors(kDescriptorsToStart))
     return Error{Code::kIo, "a broker needs 96 free file descriptors to start: see ulimit -n"};
   ASSIGN(OptionValues values, self->configure(std::move(options)));
+  TRY(broker::prepare_data_dir(self->settings_.data_dir));
   const LogScope inherited_by_the_thread(self->log_);
   self->thread_ = background_thread("strandlog-loop",
                                     [self, values]() mutable { self->run(std::move(values)); });

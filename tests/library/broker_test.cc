@@ -81,6 +81,15 @@ TEST_F(EmbeddedBroker, LeavesTheProcessAlone) {
   EXPECT_EQ(fs::status(directory()).permissions(), fs::perms::owner_all);
 }
 
+TEST_F(EmbeddedBroker, TakesADirectoryWithoutAParentAndAnEmptyOpenOne) {
+  EXPECT_EQ(outcome(Broker::start({root_ + "/var/lib/app/"})), "ok");
+  fs::create_directory(directory());
+  fs::permissions(directory(), fs::perms::others_read | fs::perms::others_exec,
+                  fs::perm_options::add);
+  EXPECT_EQ(outcome(Broker::start({directory()})), "ok");
+  EXPECT_EQ(fs::status(directory()).permissions() & fs::perms::others_all, fs::perms::none);
+}
+
 TEST_F(EmbeddedBroker, RefusalsNameTheirCause) {
   const Broker first = Broker::start({directory()}).value();
   const auto start = [&](const std::string& name, const std::string& value) {
