@@ -4,6 +4,7 @@ add_library(strandlog_embedded SHARED
   broker_thread.cc
   data_dir.cc
   exit_handlers.cc
+  guest.cc
   reserved_ports.cc
   test_cluster.cc)
 add_library(strandlog::broker ALIAS strandlog_embedded)

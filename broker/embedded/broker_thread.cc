@@ -10,7 +10,6 @@
 #include "base/printable.h"
 #include "broker/daemon/runtime_settings.h"
 #include "broker/embedded/data_dir.h"
-#include "broker/embedded/exit_handlers.h"
 
 namespace strandlog {
 namespace {
@@ -43,6 +42,12 @@ bool awaits_feature_level(const broker::Shard& shard) {
   });
 }
 
+std::vector<std::string> listen_addresses(const broker::Settings& settings) {
+  std::vector addresses{settings.broker.listen, settings.broker.listen_peer, settings.listen_http};
+  for (const auto& listener : settings.broker.kafka.listeners) addresses.push_back(listener.listen);
+  return addresses;
+}
+
 }  // namespace
 
 client::Error to_public(const Error& error) {
@@ -50,48 +55,6 @@ client::Error to_public(const Error& error) {
           is_retriable(error.code) ? client::Retry::kSafe : client::Retry::kNever,
           client::Written::kNo, printable(error.text)};
 }
-
-struct Broker::Impl::Running {
-  static Running& all() {
-    static Running instance;
-    return instance;
-  }
-  void add(const std::shared_ptr<Impl>& one) {
-    const std::lock_guard lock(mutex);
-    std::erase_if(brokers, [](const auto& other) { return other.expired(); });
-    brokers.push_back(one);
-    process = ::getpid();
-  }
-  static void stop_all(void*) {
-    if (all().process != ::getpid()) return;  // a fork may have copied the mutex locked
-    std::unique_lock lock(all().mutex);
-    std::vector<std::shared_ptr<Impl>> left;
-    for (const auto& one : all().brokers) {
-      if (auto alive = one.lock(); alive && alive->ending_ == End::kNone)
-        left.push_back(std::move(alive));
-    }
-    lock.unlock();
-    if (!left.empty()) await_producers(left);
-    for (const auto& one : left) (void)one->end(End::kOrderly);
-  }
-  /// A global Producer is destroyed only after the brokers have stopped. So they stay for as long
-  /// as its destructor would wait, unless no more records arrive.
-  static void await_producers(const std::vector<std::shared_ptr<Impl>>& left) {
-    constexpr int kSteps = 10;
-    constexpr std::chrono::milliseconds kQuiet{500};
-    for (const auto& one : left) ++one->waiters_;
-    uint64_t before = UINT64_MAX, produced = 0;
-    for (int step = 0; step < kSteps && produced != before; ++step) {
-      std::this_thread::sleep_for(kQuiet);
-      before = std::exchange(produced, 0);
-      for (const auto& one : left) produced += one->produced_;
-    }
-  }
-
-  std::atomic<pid_t> process = 0;
-  std::mutex mutex;
-  std::vector<std::weak_ptr<Impl>> brokers;
-};
 
 Broker::Impl::Impl() : process_(::getpid()), control_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
 
@@ -139,10 +102,13 @@ Result<std::shared_ptr<Broker::Impl>> Broker::Impl::launch(BrokerOptions options
     return Error{Code::kIo, "a broker needs 96 free file descriptors to start: see ulimit -n"};
   ASSIGN(OptionValues values, self->configure(std::move(options)));
   TRY(broker::prepare_data_dir(self->settings_.data_dir));
+  self->guest_.emplace(self->settings_.data_dir, listen_addresses(self->settings_),
+                       [weak = std::weak_ptr(self)] {
+                         if (const auto running = weak.lock()) (void)running->end(End::kOrderly);
+                       });
   const LogScope inherited_by_the_thread(self->log_);
   self->thread_ = background_thread("strandlog-loop",
                                     [self, values]() mutable { self->run(std::move(values)); });
-  Running::all().add(self);
   return std::shared_ptr<Impl>(self.get(), [self](Impl*) { (void)self->end(End::kOrderly); });
 } catch (const std::system_error& error) {
   return Error{Code::kIo, std::string("cannot start a broker: ") + error.what()};
@@ -156,6 +122,7 @@ void Broker::Impl::run(OptionValues values) {
   } catch (const std::exception& error) {
     result = Error{Code::kIo, std::string("the broker lacks a resource: ") + error.what()};
   }
+  guest_.reset();
   if (!result.ok() && result.error().code == Code::kInterrupted) result = {};
   std::unique_lock lock(mutex_);
   result_ = result;
@@ -184,13 +151,7 @@ void Broker::Impl::on_turn(const broker::Shard& shard) {
         "this broker belongs to a cluster of several, but has no seeds: set them, or it creates "
         "another cluster if its directory is lost");
   }
-  // By now RocksDB and OpenSSL have registered their own handlers, which run after this one.
-  [[maybe_unused]] static const int registered = broker::run_at_exit(Running::stop_all);
   const std::lock_guard lock(mutex_);
-  const auto& counters = shard.metrics().counters;
-  if (const auto found = counters.find(broker::counter_name("produce_records_total"));
-      found != counters.end())
-    produced_ = found->second;
   has_opened_ = true;
   stage_ = Stage::kOpen;
   const BrokerStage reached = shard.stage();

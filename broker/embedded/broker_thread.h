@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "broker/daemon/node.h"
+#include "broker/embedded/guest.h"
 #include "broker/embedded/reserved_ports.h"
 #include "strandlog/broker.h"
 
@@ -38,9 +39,6 @@ class __attribute__((visibility("hidden"))) Broker::Impl : private broker::NodeH
   bool is_seedless_member() const { return is_seedless_member_; }
 
  private:
-  /// The brokers that exit() must stop before it destroys the static objects of their libraries.
-  struct Running;
-
   Result<OptionValues> configure(BrokerOptions options);
   void run(OptionValues values);
   int control_fd() const override { return control_; }
@@ -52,11 +50,11 @@ class __attribute__((visibility("hidden"))) Broker::Impl : private broker::NodeH
   const int control_;
   broker::ReservedPorts ports_;
   broker::Settings settings_;
+  std::optional<broker::Guest> guest_;  ///< while the thread has files and ports
   std::shared_ptr<const LogSink> log_;
   std::function<void(const client::Error&)> on_failure_;
   std::atomic<End> ending_ = End::kNone;
   std::atomic<int> waiters_ = 0;
-  std::atomic<uint64_t> produced_ = 0;  ///< records; updated while somebody waits
   std::atomic<bool> is_seedless_member_ = false;
   bool has_turned_ = false;  ///< of the broker's thread
   bool was_ready_ = false;   ///< of the broker's thread

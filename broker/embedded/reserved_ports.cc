@@ -11,7 +11,10 @@
 
 namespace strandlog::broker {
 
+ReservedPorts::ReservedPorts() : process_(::getpid()) {}
+
 ReservedPorts::~ReservedPorts() {
+  if (::getpid() != process_) return;  // the fork may have closed them
   for (const int socket : sockets_) ::close(socket);
 }
 

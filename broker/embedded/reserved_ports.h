@@ -11,7 +11,7 @@ namespace strandlog::broker {
 /// nobody who asks for any, while a listener with SO_REUSEADDR can still bind it.
 class ReservedPorts {
  public:
-  ReservedPorts() = default;
+  ReservedPorts();
   ReservedPorts(const ReservedPorts&) = delete;
   ReservedPorts& operator=(const ReservedPorts&) = delete;
   ~ReservedPorts();
@@ -22,6 +22,7 @@ class ReservedPorts {
  private:
   Result<uint16_t> reserve();
 
+  int process_;
   std::vector<int> sockets_;
 };
 

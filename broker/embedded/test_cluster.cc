@@ -47,6 +47,7 @@ class __attribute__((visibility("hidden"))) TestCluster::Impl {
   const pid_t process_ = ::getpid();
   TestClusterOptions options_;
   std::string root_;
+  std::optional<broker::Guest> guest_;  ///< exit() destroys no local TestCluster
   broker::ReservedPorts ports_;
   std::map<int, BrokerOptions> brokers_;
   std::map<int, std::shared_ptr<Broker::Impl>> running_;
@@ -61,6 +62,10 @@ Result<void> TestCluster::Impl::make_root() {
   if (!error && ::mkdtemp(path.data()) == nullptr) error = {errno, std::generic_category()};
   if (error) return Error{Code::kIo, "cannot create " + path + ": " + error.message()};
   root_ = std::move(path);
+  guest_.emplace("", std::vector<std::string>(), [root = root_] {
+    std::error_code ignored;
+    std::filesystem::remove_all(root, ignored);
+  });
   return {};
 }
 

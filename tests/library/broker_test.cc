@@ -1,5 +1,6 @@
 // Broker and TestCluster.
 #include <rocksdb/env.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 
 #include <filesystem>
@@ -174,6 +175,60 @@ TEST(EmbeddedBrokerDeathTest, AProgramMayExitUnderTraffic) {
     std::exit(7);
   };
   EXPECT_EXIT(exit_early(), testing::ExitedWithCode(7), "");
+}
+
+TEST(EmbeddedBrokerDeathTest, AGlobalCommitsInItsDestructor) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  struct Application : Live {
+    Consumer consumer = member_of(client, "g");
+    ~Application() {
+      std::fprintf(stderr, "commit: %s\n", outcome(consumer.commit({{{"t", 0}, 1}})).c_str());
+    }
+  };
+  const auto exit_with_a_global = [] {
+    static std::unique_ptr<Application> application;  // older than the libraries' static objects
+    application = std::make_unique<Application>();
+    std::exit(0);
+  };
+  EXPECT_EXIT(exit_with_a_global(), testing::ExitedWithCode(0), "commit: ok");
+}
+
+TEST(EmbeddedBrokerDeathTest, ExitDeletesTheDataOfALocalTestCluster) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  // The child runs this test from its start, so it takes the directory from its environment.
+  std::string fresh = fs::temp_directory_path() / "exit.XXXXXX";
+  if (std::getenv("STRANDLOG_TEST_PARENT") == nullptr)
+    ::setenv("STRANDLOG_TEST_PARENT", ::mkdtemp(fresh.data()), 1);
+  const std::string parent = std::getenv("STRANDLOG_TEST_PARENT");
+  const auto exit_early = [&] {
+    const auto cluster = TestCluster::start({.parent_dir = parent, .timeout = kPatience});
+    std::exit(cluster.ok() && !fs::is_empty(parent) ? 0 : 1);
+  };
+  EXPECT_EXIT(exit_early(), testing::ExitedWithCode(0), "");
+  EXPECT_TRUE(fs::is_empty(parent));
+  fs::remove_all(parent);
+  ::unsetenv("STRANDLOG_TEST_PARENT");
+}
+
+TEST(TestCluster, AForkedChildKeepsNoPortAndCanExit) {
+  Live live;
+  std::array<int, 2> ends{};
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()), 0);
+  char byte = 0;
+  std::fflush(nullptr);
+  const pid_t child = ::fork();
+  if (child == 0) {
+    ::alarm(120);
+    std::exit(::write(ends[1], "", 1) == 1 && ::read(ends[1], &byte, 1) == 1 ? 0 : 1);
+  }
+  ASSERT_EQ(::read(ends[0], &byte, 1), 1);
+  EXPECT_EQ(outcome(live.cluster.restart(1)), "ok");
+  ASSERT_EQ(::write(ends[0], "", 1), 1);
+  int status = -1;
+  ::waitpid(child, &status, 0);
+  EXPECT_EQ(status, 0);
+  EXPECT_EQ(outcome(live.producer.send_sync(record("t", "parent"))), "ok");
+  for (const int end : ends) ::close(end);
 }
 
 TEST(TestCluster, IsNotHealthyBeforeALateReplicaIsAdded) {

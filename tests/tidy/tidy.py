@@ -151,7 +151,7 @@ SYSTEM_HEADERS = (
     r"(sys|linux|netinet|arpa|net)/\w+\.h|"
     r"(assert|ctype|errno|float|inttypes|limits|math|signal|std(arg|bool|def|int|io|lib)|string|time|"
     r"fcntl|unistd|poll|regex|pthread|sched|pwd|dirent|getopt|termios|spawn|glob|fenv|locale|"
-    r"dlfcn|ucontext|"
+    r"dlfcn|link|ucontext|"
     r"cxxabi|execinfo|malloc|fnmatch|netdb|libgen|ftw|grp|syscall|\w*intrin|cpuid|arm_acle|iconv|langinfo)\.h"
 )
 
