@@ -1,9 +1,9 @@
 // The endpoints that change the settings of a topic, and the cluster's defaults for them.
+#include "base/setting_units.h"
 #include "base/system_env.h"
 #include "broker/api/topic_configs.h"
 #include "broker/http/api.h"
 #include "broker/operations/settings_operations.h"
-#include "wire/settings/units.h"
 
 namespace strandlog::http {
 namespace {
@@ -57,7 +57,7 @@ Result<wire::AlterTopicRequest> settings_in(const Body& body, const std::string&
   ASSIGN(const Body::Pairs settings, body.pairs("settings"));
   for (const auto& [name, value] : settings) {
     if (value) {
-      TRY(broker::add_topic_config(name, wire::stored_value(name, *value), change.set));
+      TRY(broker::add_topic_config(name, stored_value(name, *value), change.set));
     } else {
       change.unset.push_back(name);
     }

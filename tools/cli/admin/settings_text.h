@@ -5,16 +5,15 @@
 #include <string>
 #include <vector>
 
+#include "base/setting_units.h"
 #include "strandlog/settings.h"
 #include "tools/cli/frame/command.h"
-#include "wire/settings/units.h"
 
 namespace strandlog::tools {
 
 using SettingMap = std::map<std::string, std::string>;
 
-using wire::stored_value;
-/// The reverse: "7d" for 604800000.
+/// The reverse of stored_value(): "7d" for 604800000.
 std::string value_with_unit(const std::string& name, const std::string& value);
 /// A retention that is so short that its unit was probably left out. Empty if it is not.
 std::string missing_unit_warning(const std::string& name, const std::string& value);

@@ -5,7 +5,7 @@
 
 #include "base/option_types.h"
 
-namespace strandlog::wire {
+namespace strandlog {
 
 /// The number that the brokers store for "7d" or "1GiB". Any other value stays as it is.
 inline std::string stored_value(const std::string& name, const std::string& value) {
@@ -15,4 +15,4 @@ inline std::string stored_value(const std::string& name, const std::string& valu
   return number ? std::to_string(*number) : value;
 }
 
-}  // namespace strandlog::wire
+}  // namespace strandlog
