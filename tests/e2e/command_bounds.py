@@ -87,5 +87,13 @@ def test_a_name_belongs_to_its_target(k, mode):
     c.same([k.on_cluster("cat", topic).stdout for topic in (first, second)], [b"one\n", b"two\n"])
 
 
+def test_each_partition_of_a_name_has_its_own_target(k):
+    k.on_cluster("topic", "create", "split", "left", "right", "-p", "2")
+    for _ in range(2):
+        for partition, target in (("0", "left"), ("1", "right")):
+            k.on_cluster("replay", "split", "--name", "split", "-p", partition, "--into", target)
+    k.on_cluster("replay", "split", "--name", "split", "--into", "left", code=6)
+
+
 if __name__ == "__main__":
     cases.main(__file__)

@@ -19,12 +19,13 @@ client::ConsumerEvent trimmed_gap(const TopicPartition& where, int64_t from, int
 
 }  // namespace
 
-Result<void> Bookmark::open(const Invocation& invocation, const std::string& name) {
+Result<void> Bookmark::open(const Invocation& invocation, const std::string& name,
+                            const std::vector<TopicPartition>& partitions) {
   if (name.empty()) return Error{Code::kInvalidArgument, "--name is empty"};
   name_ = name;
   ASSIGN(auto client, invocation.connect());
   target_ = invocation.values.has("into") ? "topic " + invocation.values.text("into") : "stdout";
-  if (!invocation.values.flag("retarget")) TRY(check_target(client, invocation.positionals[0]));
+  if (!invocation.values.flag("retarget")) TRY(check_target(client, partitions));
   client::ConsumerConfig config;
   config.group_id = replay_id(name);
   config.offset_metadata = target_;
@@ -33,11 +34,12 @@ Result<void> Bookmark::open(const Invocation& invocation, const std::string& nam
   return {};
 }
 
-Result<void> Bookmark::check_target(client::Client& client, const std::string& topic) const {
+Result<void> Bookmark::check_target(client::Client& client,
+                                    const std::vector<TopicPartition>& partitions) const {
   const auto group = lift(client.admin().describe_group(replay_id(name_)));
   if (!group.ok()) return group.error().code == Code::kNotFound ? Result<void>() : group.error();
   for (const auto& [where, target] : group->offset_metadata) {
-    if (where.topic != topic || target == target_) continue;
+    if (target == target_ || std::ranges::count(partitions, where) == 0) continue;
     return Error{Code::kConflict, "replay \"" + name_ + "\" has written to " + target + ", so " +
                                       target_ +
                                       " would lack the records before its saved position\n  choose "

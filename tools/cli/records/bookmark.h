@@ -21,7 +21,8 @@ class Bookmark {
   using Clock = std::chrono::steady_clock;
 
   /// Its client is its own: an interrupt is no reason to forget.
-  Result<void> open(const Invocation& invocation, const std::string& name);
+  Result<void> open(const Invocation& invocation, const std::string& name,
+                    const std::vector<client::TopicPartition>& partitions);
   /// Saves positions in the producer's open transaction, commits that, and begins the next one.
   void save_with(client::Producer& producer) { producer_ = &producer; }
   /// Where it was in those partitions that the name knows. What is gone from there is a miss.
@@ -38,7 +39,8 @@ class Bookmark {
   Result<void> postpone();
 
  private:
-  Result<void> check_target(client::Client& client, const std::string& topic) const;
+  Result<void> check_target(client::Client& client,
+                            const std::vector<client::TopicPartition>& partitions) const;
   Result<void> check_unmoved();
   Result<void> commit(const Offsets& offsets);
   std::string name_;

@@ -308,7 +308,7 @@ Result<Exit> replay(Invocation& invocation) {
                  "--into cannot be used with -f or -o: it prints no records"};
   }
   Bookmark bookmark;
-  if (values.has("name")) TRY(bookmark.open(invocation, values.text("name")));
+  if (values.has("name")) TRY(bookmark.open(invocation, values.text("name"), partitions));
   if (values.has("into")) TRY(target.into(client, values.text("into"), topic.partitions));
   if (is_exactly_once) bookmark.save_with(target.producer());
   Misses misses(invocation);
