@@ -45,7 +45,10 @@ def test_a_transaction_that_stays_open_is_reported(k):
         c.require(b"open transaction ends the read of stuck/0 at offset 3" in done.stderr, done.stderr)
     for command in ("consume stuck --to 3", "cat stuck -n 2", "cat stuck --read-uncommitted"):
         c.same(k.on_cluster(*command.split()).stderr, b"", command)
+    c.same(k.on_cluster("consume", "stuck", "--from", "-2", "--to", "end").stdout, b"early\n" * 2)
+    k.on_cluster("replay", "stuck", "--from", "end", "--name", "second", "--wait-timeout", "1s", code=7)
     producer.abort_transaction(c.DEADLINE)
+    c.same(k.on_cluster("replay", "stuck", "--name", "second").stdout, b"late\n" * 5)
     c.same(k.on_cluster("replay", "stuck", "--name", "first").stdout, b"late\n" * 5)
 
 

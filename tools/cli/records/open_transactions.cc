@@ -51,4 +51,17 @@ void OpenTransactions::warn(const Offsets& cut) const {
       "\n  wait longer: --wait-timeout 2m      see: strandlog txn list --topic " + where.topic);
 }
 
+Result<Offsets> start_offsets(const Invocation& invocation, client::Client& client,
+                              client::Consumer& consumer, const PositionText& from,
+                              const std::map<client::TopicPartition, client::Ends>& ends) {
+  if (from.kind != PositionText::Kind::kEnd && from.kind != PositionText::Kind::kBeforeEnd)
+    return offsets_inside(invocation, client, "--from", from, ends);
+  std::vector<client::TopicPartition> partitions;
+  for (const auto& [where, range] : ends) partitions.push_back(where);
+  ASSIGN(auto stable, lift(consumer.ends(partitions)));
+  for (auto& [where, range] : stable)
+    range.end = std::max(range.start, std::min(range.end, ends.at(where).end));
+  return offsets_inside(invocation, client, "--from", from, stable);
+}
+
 }  // namespace strandlog::tools

@@ -37,4 +37,10 @@ class OpenTransactions {
   std::chrono::steady_clock::time_point deadline_;
 };
 
+/// The offsets of --from, in logs with these `ends`. `end` and -N count from the first open
+/// transaction, so that the read does not miss its records.
+Result<Offsets> start_offsets(const Invocation& invocation, client::Client& client,
+                              client::Consumer& consumer, const PositionText& from,
+                              const std::map<client::TopicPartition, client::Ends>& ends);
+
 }  // namespace strandlog::tools

@@ -47,15 +47,12 @@ Result<void> Printing::begin(const std::vector<TopicPartition>& partitions) {
       positions[where] = at_start ? Position::start() : Position::end();
     return lift(consumer_.assign(positions));
   }
-  // The last records, and a start relative to the end of an endless read, are those of now.
-  const bool uses_stable_ends =
-      reading_.counts_records || (!reading_.to && reading_.from.kind == Kind::kBeforeEnd);
+  const bool is_tail = reading_.counts_records;
   ASSIGN(const auto ends,
-         lift(uses_stable_ends ? consumer_.ends(partitions) : consumer_.log_ends(partitions)));
+         lift(is_tail ? consumer_.ends(partitions) : consumer_.log_ends(partitions)));
   ASSIGN(const auto from,
-         reading_.counts_records
-             ? find_last_records(consumer_, ends, reading_.from.count)
-             : offsets_inside(invocation_, client_, "--from", reading_.from, ends));
+         is_tail ? find_last_records(consumer_, ends, reading_.from.count)
+                 : start_offsets(invocation_, client_, consumer_, reading_.from, ends));
   std::map<TopicPartition, int64_t> to;
   if (reading_.to) {
     time_limit_ = TimeLimit::take_from(invocation_, *reading_.to);
@@ -78,7 +75,7 @@ Result<void> Printing::begin(const std::vector<TopicPartition>& partitions) {
     finished_ = true;
     return {};
   }
-  if (reading_.to && !uses_stable_ends)
+  if (reading_.to && !is_tail)
     TRY(transactions_.watch(consumer_, ends, bounds_,
                             reading_.to->kind != Kind::kEnd || time_limit_.is_set()));
   return lift(consumer_.assign(positions));

@@ -293,7 +293,8 @@ Result<Exit> replay(Invocation& invocation) {
   auto admin = client.admin();
   ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[0]));
   ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
-  ASSIGN(const auto ends, log_ends(client, partitions));
+  ASSIGN(auto consumer, lift(client.consumer({})));
+  ASSIGN(const auto ends, lift(consumer.log_ends(partitions)));
   // A saved position must not pass a record that a later run needs.
   if (values.has("name") && end.is_record_time)
     invocation.note(
@@ -317,7 +318,7 @@ Result<Exit> replay(Invocation& invocation) {
   std::erase_if(fresh, [&](const auto& one) { return from.contains(one.first); });
   if (values.has("name")) tell_fresh(invocation, fresh.size(), ends.size());
   if (!fresh.empty()) {
-    ASSIGN(auto begun, offsets_inside(invocation, client, "--from", begin, fresh));
+    ASSIGN(auto begun, start_offsets(invocation, client, consumer, begin, fresh));
     from.merge(begun);
   }
   TRY(bookmark.begin(from));
