@@ -71,7 +71,7 @@ def test_a_range_of_timestamps_includes_those_that_are_out_of_order(k):
     for command in ("consume", "replay"):
         c.same(k.on_cluster(command, "shuffled", *to).stdout.split(), [b"1", b"2", b"3"])
     named = k.on_cluster("replay", "shuffled", *to, "--name", "steps")
-    c.require(named.stdout == b"1\n" and b"left for the next run" in named.stderr, named)
+    c.require(named.stdout == b"1\n" and b"earlier record at offset 2 waits" in named.stderr, named)
     c.same(k.on_cluster("replay", "shuffled", "--name", "steps").stdout.split(), [b"9", b"2", b"5", b"3"])
 
 

@@ -271,6 +271,33 @@ void tell_fresh(const Invocation& invocation, size_t fresh, size_t all) {
   }
 }
 
+/// For a named replay, which has stopped at the first later timestamp in each partition.
+void warn_of_earlier_timestamps(const Invocation& invocation, client::Client& client,
+                                client::Consumer& consumer, const Offsets& stops,
+                                int64_t before_ms) {
+  const auto warn = [&]() -> Result<void> {
+    std::vector<TopicPartition> partitions;
+    for (const auto& [where, offset] : stops) partitions.push_back(where);
+    ASSIGN(const auto ends, lift(consumer.ends(partitions)));
+    Offsets to;
+    for (const auto& [where, range] : ends) to[where] = range.end;
+    Misses misses(invocation);
+    RangeReader rest(invocation, misses, TimeLimit(before_ms));
+    TRY(rest.open(client, stops, to, ends));
+    for (auto& [where, range] : rest.ranges()) {
+      ASSIGN(const ConsumedRecord* record, rest.head(range));
+      if (record == nullptr) continue;
+      print_warning(name_of(where) + " has stopped at offset " + std::to_string(stops.at(where)) +
+                    ", whose timestamp is not before --to; the earlier record at offset " +
+                    std::to_string(record->offset) + " waits for a run with a later --to");
+      break;
+    }
+    return {};
+  };
+  if (const auto looked = warn(); !looked.ok())
+    print_warning("earlier timestamps may follow the saved position: " + looked.error().text);
+}
+
 Result<Exit> replay(Invocation& invocation) {
   const OptionValues& values = invocation.values;
   const int64_t now_ms = wall_now_ms();
@@ -296,10 +323,6 @@ Result<Exit> replay(Invocation& invocation) {
   ASSIGN(auto consumer, lift(client.consumer({})));
   ASSIGN(const auto ends, lift(consumer.log_ends(partitions)));
   // A saved position must not pass a record that a later run needs.
-  if (values.has("name") && end.is_record_time)
-    invocation.note(
-        "with --name, each partition stops at its first later timestamp; earlier ones that follow "
-        "it are left for the next run");
   const TimeLimit time_limit =
       values.has("name") ? TimeLimit() : TimeLimit::take_from(invocation, end);
   ASSIGN(const auto to, offsets_inside(invocation, client, "--to", end, ends));
@@ -334,6 +357,8 @@ Result<Exit> replay(Invocation& invocation) {
   const bool is_seen = !values.has("name") || invocation.out->wait_until_read(timeout);
   if (is_seen && !is_exactly_once) saved = bookmark.save(target.refused());
   if (!is_seen && !invocation.out->stopped()) saved = unread_output(timeout);
+  if (result.ok() && values.has("name") && end.is_record_time && !interrupted())
+    warn_of_earlier_timestamps(invocation, client, consumer, to, end.count);
   const std::chrono::duration<double> seconds = Clock::now() - begun;
   invocation.note(std::to_string(target.records()) + " records of " + std::to_string(from.size()) +
                   " partitions, " + fixed(seconds.count(), 1) + " s");

@@ -12,6 +12,7 @@ class TimeLimit {
  public:
   /// It excludes nothing.
   TimeLimit() = default;
+  explicit TimeLimit(int64_t before_ms) : before_ms_(before_ms) {}
   /// Turns such a position into the end of the log. Any other stays, and excludes nothing.
   static TimeLimit take_from(const Invocation& invocation, PositionText& to) {
     TimeLimit limit;
