@@ -40,6 +40,7 @@ class Member {
       Offsets to;
       for (const auto& [where, range] : *ends) to[where] = range.end;
       TRY(transactions_.watch(consumer_, *ends, to, false));
+      got_on_at_ = Clock::now();
     }
     const auto result = read_on(ends);
     end_records(invocation_, written_ > 0);
@@ -57,13 +58,14 @@ class Member {
       invocation_.out->look();
       // Where it begins, too: else who reads on there would begin somewhere else.
       if (has_moved() || !polled.records.empty() || ends) commit();
+      const auto now = Clock::now();  // before give_up(), whose deadline is never the later one
       if (ends && polled.records.empty() && !come_to_.empty()) {
         const auto position_of = [this](const auto& where) { return come_to_.at(where); };
         for (const auto& [where, position] : transactions_.give_up(consumer_, position_of))
           ends->at(where).end = position;
       }
       if (ends && has_come_to(*ends)) break;
-      if (ends && Clock::now() - got_on_at_ > membership_.patience) {
+      if (ends && now - got_on_at_ > membership_.patience) {
         return stalled(*ends);
       }
     }
