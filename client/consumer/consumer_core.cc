@@ -228,7 +228,8 @@ ConsumerCore::Session ConsumerCore::take_session(const std::string& address) {
 
 void ConsumerCore::set_parked(Session& session, const Asked& asked, bool is_parked) {
   if (Partition* partition = current(asked)) {
-    partition->parked_in = is_parked ? session.serial : 0;
+    const uint64_t before = std::exchange(partition->parked_in, is_parked ? session.serial : 0);
+    if (before != 0 && before != session.serial) drop_plan();  // that session no longer fits
   } else {
     drop_plan();
   }
