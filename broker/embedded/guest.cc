@@ -95,8 +95,12 @@ Guest::~Guest() {
 }
 
 bool Guest::owns_file(std::string_view path) const {
-  return !directory_.empty() && path.starts_with(directory_) &&
-         (path.size() == directory_.size() || path[directory_.size()] == '/');
+  // The application may keep files of its own there.
+  constexpr std::array kNames = {"LOCK", "journal", "state", "partitions", "tmp", "lost"};
+  if (directory_.empty() || !path.starts_with(directory_)) return false;
+  path.remove_prefix(directory_.size());
+  return path.empty() || (path.front() == '/' &&
+                          std::ranges::count(kNames, path.substr(1, path.find('/', 1) - 1)) > 0);
 }
 
 // An accepted connection has the local address of its listener.

@@ -10,9 +10,9 @@ namespace strandlog::broker {
 /// It is registered from its construction to its destruction.
 class Guest {
  public:
-  /// The child of a fork() closes the files below `directory`, and the sockets of the listeners at
-  /// `addresses` (HOST:PORT). If the guest outlives the application's globals, `at_exit` runs, for
-  /// the newest guest first.
+  /// The child of a fork() closes the files of the data `directory`, and the sockets of the
+  /// listeners at `addresses` (HOST:PORT). If the guest outlives the application's globals,
+  /// `at_exit` runs, for the newest guest first.
   Guest(const std::string& directory, const std::vector<std::string>& addresses,
         std::function<void()> at_exit);
   Guest(const Guest&) = delete;

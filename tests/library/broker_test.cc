@@ -160,6 +160,23 @@ TEST_F(EmbeddedBroker, AClusterThatGrewFromOneStartsAgain) {
   EXPECT_TRUE(log.await("has no seeds"));
 }
 
+TEST_F(EmbeddedBroker, AForkedChildKeepsOnlyTheFilesOfTheApplication) {
+  const auto broker = Broker::start({directory()});
+  const std::ofstream log(directory() + "/app.log");
+  const pid_t child = ::fork();
+  if (child == 0) {
+    std::string kept;
+    for (std::error_code error; const auto& one : fs::directory_iterator("/proc/self/fd")) {
+      const std::string target = fs::read_symlink(one, error);
+      if (target.starts_with(directory())) kept += target;
+    }
+    ::_exit(kept == directory() + "/app.log" ? 0 : 1);
+  }
+  int status = -1;
+  ::waitpid(child, &status, 0);
+  EXPECT_EQ(status, 0);
+}
+
 TEST(EmbeddedBrokerDeathTest, AProgramMayExitUnderTraffic) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto exit_early = [] {
