@@ -30,7 +30,7 @@ int main(int argc, char** argv) {
   if (!consumer.ok()) return fail(consumer.error());
 
   TopicPartition where{argv[2], argc > 3 ? std::atoi(argv[3]) : 0};
-  auto ends = consumer->log_ends({where});
+  auto ends = consumer->log_ends({where});  // the read waits for open transactions
   if (!ends.ok()) return fail(ends.error());
   int64_t end = ends->at(where).end;  // confirmed by a quorum; what comes later is not read
   if (Result<void> done = consumer->assign({{where, Position::start()}}); !done.ok()) {

@@ -53,7 +53,7 @@ int main(int argc, char** argv) {
   }
   if (auto done = consumer->assign(everything); !done.ok()) return fail(done.error());
 
-  Result<std::map<TopicPartition, Ends>> ends = consumer->ends(consumer->assignment());
+  Result<std::map<TopicPartition, Ends>> ends = consumer->log_ends(consumer->assignment());
   if (!ends.ok()) return fail(ends.error());
   const auto is_left = [&](auto& one) { return *consumer->position(one.first) < one.second.end; };
   std::map<std::string, int> counts;
