@@ -88,6 +88,9 @@ def test_a_name_belongs_to_its_target(k, mode):
     k.on_cluster(*replay, "--into", second, *mode, "--retarget")
     k.on_cluster(*replay, "--into", second, *mode)
     c.same([k.on_cluster("cat", topic).stdout for topic in (first, second)], [b"one\n", b"two\n"])
+    for verb in ("delete", "create"):
+        k.on_cluster("topic", verb, second)
+    c.require(b"was created again" in k.on_cluster(*replay, "--into", second, *mode).stderr, "no warning")
 
 
 def test_each_partition_of_a_name_has_its_own_target(k):

@@ -24,7 +24,12 @@ Result<void> Bookmark::open(const Invocation& invocation, const std::string& nam
   if (name.empty()) return Error{Code::kInvalidArgument, "--name is empty"};
   name_ = name;
   ASSIGN(auto client, invocation.connect());
-  target_ = invocation.values.has("into") ? "topic " + invocation.values.text("into") : "stdout";
+  target_ = "stdout";
+  if (invocation.values.has("into")) {
+    auto admin = client.admin();
+    ASSIGN(const auto topic, find_topic(invocation, admin, invocation.values.text("into")));
+    target_ = "topic " + topic.name + "," + topic.id;
+  }
   if (!invocation.values.flag("retarget")) TRY(check_target(client, partitions));
   client::ConsumerConfig config;
   config.group_id = replay_id(name);
@@ -38,13 +43,24 @@ Result<void> Bookmark::check_target(client::Client& client,
                                     const std::vector<TopicPartition>& partitions) const {
   const auto group = lift(client.admin().describe_group(replay_id(name_)));
   if (!group.ok()) return group.error().code == Code::kNotFound ? Result<void>() : group.error();
+  const auto without_id = [](const std::string& target) {
+    return target.substr(0, target.find(','));
+  };
+  bool is_recreated = false;
   for (const auto& [where, target] : group->offset_metadata) {
     if (target == target_ || std::ranges::count(partitions, where) == 0) continue;
-    return Error{Code::kConflict, "replay \"" + name_ + "\" has written to " + target + ", so " +
-                                      target_ +
+    is_recreated = true;
+    if (without_id(target) == without_id(target_)) continue;
+    return Error{Code::kConflict, "replay \"" + name_ + "\" has written to " + without_id(target) +
+                                      ", so " + without_id(target_) +
                                       " would lack the records before its saved position\n  choose "
                                       "another --name, or add --retarget to continue there"};
   }
+  // A restored topic also has a new ID, and nothing is wrong with it.
+  if (is_recreated)
+    print_warning(without_id(target_) +
+                  " was created again since the last run, and may lack the records before the "
+                  "saved position\n  to copy everything, choose another --name");
   return {};
 }
 
