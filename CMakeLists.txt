@@ -8,7 +8,7 @@ endif()
 project(strandlog VERSION 0.4.0 LANGUAGES C CXX)
 
 # Of the shared libraries. Its minor number rises as soon as a public struct grows.
-set(STRANDLOG_SOVERSION 0.4)
+set(STRANDLOG_SOVERSION 0.5)
 
 option(STRANDLOG_WERROR "Warnings are errors" OFF)
 option(STRANDLOG_FUZZ "Build the libFuzzer targets (clang only)" OFF)
