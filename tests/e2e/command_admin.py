@@ -214,7 +214,8 @@ def test_a_profile_selects_its_cluster_and_refuses_another(k):
         here.run("profile", "use", "big")
         c.same((brokers(), brokers("--profile", "default")), (3, 1))
         holds(here.run("profile", "show").stdout.decode(), "profiles/big:1", "current-profile")
-        holds(here.run("dev", "up", "--dir", here.dir).stderr.decode(), f"strandlog -s {here.servers} produce")
+        hint = here.run("dev", "up", "--dir", here.dir).stderr.decode()
+        holds(hint, f"strandlog -s {here.servers} produce")
         here.env["STRANDLOG_SERVERS"] = here.servers
         c.same(brokers("--profile", "big"), 3)
         brokers(code=6)

@@ -104,7 +104,8 @@ def test_a_mistake_names_its_line_and_changes_nothing(k):
 @pytest.mark.parametrize("topics", [300, pytest.param(10_000, marks=pytest.mark.long)])
 def test_requests_follow_pages_and_not_topics(topics):
     with c.Cluster(3) as k:
-        entry = "  - name: t{:05}\n    partitions: 1\n    replicas: 1\n    settings:\n      retention.ms: 1d\n"
+        entry = "  - name: t{:05}\n    partitions: 1\n    replicas: 1\n"
+        entry += "    settings:\n      retention.ms: 1d\n"
         file = "topics:\n" + "".join(entry.format(number) for number in range(topics))
         apply(k, file, "--yes")
         for number in range(5):

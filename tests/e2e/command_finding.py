@@ -124,7 +124,8 @@ def test_format_takes_the_name_of_a_format(k):
 
 
 @pytest.mark.parametrize(
-    ("ours", "theirs"), [("murmur2", "murmur2_random"), ("crc32", "consistent_random"), ("fnv1a", "fnv1a_random")]
+    ("ours", "theirs"),
+    [("murmur2", "murmur2_random"), ("crc32", "consistent_random"), ("fnv1a", "fnv1a_random")],
 )
 def test_tombstones_reach_the_keys_of_another_client(k, ours, theirs):
     k.on_cluster("topic", "create", ours, "-p", "7", "-c", "cleanup.policy=compact")
