@@ -31,7 +31,7 @@ struct SchemaName {
   std::string subject = {};
 
   std::string text() const { return "schema " + (guid.empty() ? std::to_string(id) : guid); }
-  auto operator<=>(const SchemaName&) const = default;
+  auto operator<=>(const SchemaName&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 /// References are subjects in the schema's own context. A URL in a schema is never followed.

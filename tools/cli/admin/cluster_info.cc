@@ -80,8 +80,8 @@ class ClusterOverview {
 
   // Those that need attention come first.
   void add_brokers(std::vector<client::BrokerDescription> brokers) {
-    std::ranges::stable_partition(
-        brokers, [](const auto& one) { return !one.alive || one.wanted != "active"; });
+    std::stable_partition(brokers.begin(), brokers.end(),
+                          [](const auto& one) { return !one.alive || one.wanted != "active"; });
     Table table({"BROKER", "STATE", "LEADERS", "FREE", "ADDRESS"});
     Json& list = report_.document["brokers"] = Json::array();
     for (const client::BrokerDescription& broker : brokers) {

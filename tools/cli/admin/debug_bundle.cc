@@ -114,7 +114,7 @@ Result<Exit> write_bundle(Invocation& invocation) {
   out.write(bundle.dump(1, ' ', true, Json::error_handler_t::replace) + "\n");
   out.flush();
   ::close(file);
-  TRY(out.state());
+  if (!out.state().ok()) return out.state().error();
   for (const auto& [part, error] : bundle["errors"].items()) {
     const std::string text = error.get<std::string>();
     print_warning(part + " is missing: " + text.substr(0, text.find('\n')));

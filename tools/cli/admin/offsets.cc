@@ -100,12 +100,6 @@ Result<Offsets> committed_offsets(const Invocation& invocation, client::Admin& a
                    printable(invocation.positionals[0])};
 }
 
-std::vector<TopicPartition> partitions_in(const Offsets& offsets) {
-  std::vector<TopicPartition> partitions;
-  for (const auto& [where, offset] : offsets) partitions.push_back(where);
-  return partitions;
-}
-
 Result<void> check_topic_choice(const Invocation& invocation) {
   const bool has_topic = invocation.positionals.size() > 1;
   if (!invocation.values.flag("all-topics")) {

@@ -42,7 +42,8 @@ Result<SettingMap> settings_of(const std::vector<std::string>& texts, const std:
   for (const auto& text : texts) {
     const auto equals = text.find('=');
     if (equals == std::string::npos || equals == 0)
-      return Error{Code::kInvalidArgument, what + " is \"" + text + "\", expected KEY=VALUE"};
+      return Error{Code::kInvalidArgument, std::string(what).append(" is \"").append(text).append(
+                                               "\", expected KEY=VALUE")};
     const std::string key = lowercase(trimmed(std::string_view(text).substr(0, equals)));
     const std::string value(trimmed(std::string_view(text).substr(equals + 1)));
     if (const std::string warning = missing_unit_warning(key, value); !warning.empty())

@@ -57,4 +57,13 @@ std::string name_of(const client::TopicPartition& where);
 Result<client::Polled> poll(client::Consumer& consumer, size_t max_records,
                             client::milliseconds wait);
 
+template <class Value>
+std::vector<client::TopicPartition> partitions_in(
+    const std::map<client::TopicPartition, Value>& map) {
+  std::vector<client::TopicPartition> partitions;
+  partitions.reserve(map.size());
+  for (const auto& [where, value] : map) partitions.push_back(where);
+  return partitions;
+}
+
 }  // namespace strandlog::tools

@@ -12,8 +12,7 @@ Result<void> OpenTransactions::watch(client::Consumer& consumer,
   is_strict_ = is_strict || values.origin("wait-timeout") != Origin::kDefault;
   deadline_ = std::chrono::steady_clock::now() +
               (is_strict_ ? values.duration("wait-timeout") : kLenientWait);
-  std::vector<client::TopicPartition> partitions;
-  for (const auto& [where, offset] : to) partitions.push_back(where);
+  const auto partitions = partitions_in(to);
   if (partitions.empty()) return {};
   ASSIGN(const auto stable, lift(consumer.ends(partitions)));
   for (const auto& [where, offset] : to) {
@@ -26,8 +25,7 @@ Result<void> OpenTransactions::watch(client::Consumer& consumer,
 Offsets OpenTransactions::give_up(client::Consumer& consumer, const PositionOf& position_of) {
   if (wanted_.empty() || std::chrono::steady_clock::now() < deadline_) return {};
   std::erase_if(wanted_, [&](const auto& one) { return position_of(one.first) >= one.second; });
-  std::vector<client::TopicPartition> partitions;
-  for (const auto& [where, end] : wanted_) partitions.push_back(where);
+  const auto partitions = partitions_in(wanted_);
   if (partitions.empty()) return {};
   const auto stable = consumer.ends(partitions);
   if (!stable.ok()) return {};  // the read reports a missing leader
@@ -56,8 +54,7 @@ Result<Offsets> start_offsets(const Invocation& invocation, client::Client& clie
                               const std::map<client::TopicPartition, client::Ends>& ends) {
   if (from.kind != PositionText::Kind::kEnd && from.kind != PositionText::Kind::kBeforeEnd)
     return offsets_inside(invocation, client, "--from", from, ends);
-  std::vector<client::TopicPartition> partitions;
-  for (const auto& [where, range] : ends) partitions.push_back(where);
+  const auto partitions = partitions_in(ends);
   ASSIGN(auto stable, lift(consumer.ends(partitions)));
   for (auto& [where, range] : stable)
     range.end = std::max(range.start, std::min(range.end, ends.at(where).end));

@@ -276,9 +276,7 @@ void warn_of_earlier_timestamps(const Invocation& invocation, client::Client& cl
                                 client::Consumer& consumer, const Offsets& stops,
                                 int64_t before_ms) {
   const auto warn = [&]() -> Result<void> {
-    std::vector<TopicPartition> partitions;
-    for (const auto& [where, offset] : stops) partitions.push_back(where);
-    ASSIGN(const auto ends, lift(consumer.ends(partitions)));
+    ASSIGN(const auto ends, lift(consumer.ends(partitions_in(stops))));
     Offsets to;
     for (const auto& [where, range] : ends) to[where] = range.end;
     Misses misses(invocation);
