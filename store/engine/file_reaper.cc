@@ -37,7 +37,9 @@ void FileReaper::on_trimmed(ReplicaLog& log, const std::vector<SegmentRange>& be
     dropped.bytes += range.bytes;
   }
   if (is_mutant(Mutant::kTrimmedSegmentsStay)) return;
-  if (log.may_have_strays) log.may_have_strays = add_strays(log, before, dropped);
+  // A writer that is still busy may create its file after this listing.
+  if (log.may_have_strays)
+    log.may_have_strays = add_strays(log, before, dropped) || !filer_.idle(dropped.uid);
   dropped_bytes_ += dropped.bytes;
   if (!dropped.names.empty()) dropped_.push_back(std::move(dropped));
 }

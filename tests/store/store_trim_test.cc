@@ -183,6 +183,27 @@ TEST_F(StoreTrim, AStartFindsTheFilesThatAKilledProcessLeft) {
   restart();
 }
 
+TEST_F(StoreTrim, AFileThatAppearsOnlyAfterItsTruncationIsRemovedToo) {
+  disk_.hold(DiskOp::Lane::kBackground);
+  for (size_t lane = 0; lane < DiskOp::kDirectLanes; ++lane) disk_.hold(DiskOp::direct_lane(lane));
+  fill(60);
+  tested_.truncate(1, 1);
+  for (int i = 0; i < 4; ++i) tested_.append(1, Term{2}, 1000);
+  round();
+  trim(2);
+  disk_.release();
+  const auto has_old_file = [this] {
+    return std::ranges::any_of(segments(),
+                               [](const std::string& name) { return name.ends_with("-1.seg"); });
+  };
+  idle();
+  ASSERT_TRUE(has_old_file());
+  fill(300);
+  trim(250);
+  fill(1000);
+  EXPECT_FALSE(has_old_file());
+}
+
 TEST_F(StoreTrim, ADeadReplicaLeavesNoFiles) {
   fill(300);
   trim(250);
