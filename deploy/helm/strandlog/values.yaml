@@ -6,7 +6,6 @@ image:
   pullSecrets: []
 
 # Pod N is broker N + 1. Before you lower this, run `strandlog broker remove` for the highest IDs.
-# Below feature level 20, also delete their PersistentVolumeClaims afterwards.
 replicas: 3
 
 # Broker settings; see docs/reference/settings.md. A change restarts the brokers one at a time.
