@@ -77,7 +77,14 @@ constexpr uint32_t kLevelLinkOwners = 21;
 constexpr uint32_t kLevelJobIndexes = 22;
 /// Checkpoints carry the entries of a log that are too few for a segment write.
 constexpr uint32_t kLevelShortTails = 23;
-constexpr uint32_t kSupportedFeatureLevel = 23;
+/// Below this level, a broker runs only the catalog; see FloorGate.
+constexpr uint32_t kFloorFeatureLevel = 23;
+constexpr uint32_t kSupportedFeatureLevel = 24;
+
+/// Ends each refusal of a cluster, peer or cap below kFloorFeatureLevel.
+constexpr const char* kUpgradeRoutes =
+    "remove any feature.level.max below 23, and then either upgrade through version 0.5.0, or stop "
+    "all brokers and start this version on each; see docs/UPGRADING.md";
 
 /// The only version at the first level. It reports neither its version nor its level.
 constexpr const char* kFirstVersion = "0.1.0";

@@ -71,6 +71,7 @@ strandlog_library(broker
     cluster/catalog_news.cc
     cluster/catalog_server.cc
     cluster/copy_guard.cc
+    cluster/floor_gate.cc
     cluster/founding.cc
     cluster/group_changes.cc
     cluster/leader_announcer.cc

@@ -48,7 +48,8 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
                 coordinators_.get(),
                 coordinators_->backups.get(),
                 coordinators_->links.get(),
-                listeners_.get()} {
+                listeners_.get()},
+      catalog_services_{cluster_.get(), repair_.get(), listeners_.get()} {
   follow_topic_expiry(replicas_.trim_gate(), catalog_, config_, turn_, broker_state_);
 }
 
@@ -224,6 +225,7 @@ void Shard::tick() {
   bool is_due = turn_.now >= next_tick_;
   if (is_due) next_tick_ = turn_.now.plus_ms(config_.tick_ms);
   if (!broker_state_.outcast.empty()) return;  // it campaigns for nothing and reports nothing
+  const auto& timed = broker_state_.is_below_floor ? catalog_services_ : services_;
   if (is_due) {
     if (catalog_.written_off().contains(self_.address.store)) {
       broker_state_.failure = Error{
@@ -236,9 +238,9 @@ void Shard::tick() {
     replicas_.tick();
     health_.watch_brokers(turn_.now);
     watch_space();
-    for (Service* service : services_) service->tick();
+    for (Service* service : timed) service->tick();
   }
-  for (Service* service : services_) service->poll();
+  for (Service* service : timed) service->poll();
   cluster_->policy.give_way();
 }
 

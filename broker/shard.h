@@ -164,7 +164,8 @@ class Shard {
   std::unique_ptr<RepairServices> repair_;
   std::unique_ptr<Coordinators> coordinators_;
   std::unique_ptr<Listeners> listeners_;
-  std::vector<Service*> services_;  ///< in the order of their timers
+  std::vector<Service*> services_;          ///< in the order of their timers
+  std::vector<Service*> catalog_services_;  ///< those whose timers also run below the floor level
 
   // ---- the loop's own state
   uint64_t& told_dropped_ = metrics_.counters[counter_name("peer_messages_dropped_total")];

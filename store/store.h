@@ -308,15 +308,10 @@ class Store {
   // ---- into the gathering round. CHECKs that the uid is known, alive and not faulty.
   virtual void make(const ReplicaSpec& spec, Bytes configuration) = 0;
   virtual void set_life(Uid uid, Life life) = 0;  ///< kDead drops its log; files go in background
-  /// From now on the store drops all memory of a dead replica once its files are gone, except of
-  /// the one with the highest uid. Version 0.1.0 must not open the store afterwards.
-  virtual void forget_dead_replicas() = 0;
-  /// From now on the store writes large appends once, to their segment. A build below
-  /// kLevelDirectWrites must not open the store afterwards.
-  virtual void enable_direct_writes() = 0;
-  /// From now on checkpoints carry short tails. A build below kLevelShortTails must not open the
-  /// store afterwards.
-  virtual void enable_short_tails() = 0;
+  /// From now on the store writes large appends once, to their segment, and its checkpoints carry
+  /// short tails. It drops all memory of a dead replica once its files are gone, except of the one
+  /// with the highest uid. A build below feature level 23 must not open the store afterwards.
+  virtual void enable_current_formats() = 0;
   /// True if `uid` may be that of a dead replica, remembered or not: it must not be made.
   virtual bool may_have_died(Uid uid) const = 0;
   /// Ends the replica's segments at this size, if it is below `segment_bytes`. Not stored.
@@ -371,9 +366,9 @@ class Store {
   virtual bool settles(Uid uid) const = 0;
 
   // ---- rounds
-  virtual bool dirty() const = 0;             ///< the gathering round holds something
-  virtual bool full() const = 0;  ///< it reached round_bytes, or segments lag: take no more
-  virtual bool writing() const = 0;           ///< a round is with the disk, or waits for a file
+  virtual bool dirty() const = 0;    ///< the gathering round holds something
+  virtual bool full() const = 0;     ///< it reached round_bytes, or segments lag: take no more
+  virtual bool writing() const = 0;  ///< a round is with the disk, or waits for a file
   virtual RoundNumber gathering() const = 0;  ///< the number the gathering round will have
   virtual RoundNumber durable() const = 0;
   /// Set while the entries after it are in no round, because they go to their segment first. Rounds
@@ -443,7 +438,7 @@ class Store {
              segment_bytes_written = 0, checkpoints = 0, tail_cache_bytes = 0, disk_reads = 0,
              free_bytes = 0, disk_full = 0;  ///< disk_full: 1 while appends are refused for it
     uint64_t last_write_us = 0;
-    uint64_t direct_bytes = 0;   ///< of entries that were written once
+    uint64_t direct_bytes = 0;  ///< of entries that were written once
     uint64_t direct_threshold = 0;
     uint64_t room_bytes = 0;     ///< that appends can take before `disk_full`
     uint64_t dropped_bytes = 0;  ///< of trimmed segments that wait for two checkpoints

@@ -68,6 +68,8 @@ inline constexpr ConditionKind kConditionKinds[] = {
      "New partitions have been refused for a minute", 300'000, 60'000},
     {"peer-link-broken", "runbooks/brokers.md#a-peer-connection-is-broken",
      "The broker cannot reach a broker that others reach", 500},
+    {"peer-too-old", "runbooks/brokers.md#a-broker-is-too-old",
+     "The broker does not serve, because an old or capped broker holds the feature level", 500},
     {"queue-holds-retention", "runbooks/queues.md#a-queue-has-a-problem",
      "Unfinished jobs keep records for more than twice their retention", 300'000},
     {"queue-index-failing", "runbooks/queues.md#a-queue-has-a-problem",

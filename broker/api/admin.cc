@@ -154,7 +154,7 @@ void Admin::answer(const ReplyTo& to, const wire::MetadataRequest& request,
   wire::MetadataAnswer answer;
   answer.cluster = broker_state_.cluster;
   answer.catalog_index = catalog_.applied().value;
-  answer.feature_level = catalog_.feature_level();
+  answer.feature_level = control_.floor_gate().level();
   if (control_.follower().begun()) {
     if (const auto* leader = locator_.serving_leader_of(control_.follower().group())) {
       answer.catalog_leader = leader->broker;
@@ -330,6 +330,8 @@ BrokerStage Admin::stage() const {
             "waiting: another broker is running with this ID, or was recently; if it has stopped "
             "permanently and this broker does not resume, restart this broker"};
   }
+  if (const std::string obstacle = control_.floor_gate().obstacle(); !obstacle.empty())
+    return {kWaiting, "waiting: " + obstacle};
   if (broker_state_.founding == FoundingState::kBlank) {
     return {kBlank,
             "blank: waiting to join a cluster through its seeds; only for a new cluster, run "
@@ -364,6 +366,12 @@ BrokerStage Admin::stage() const {
   }
   if (control_.follower().registration())
     return {kStarting, "starting: not registered in the catalog yet"};
+  if (broker_state_.is_below_floor) {
+    return {kStarting, "starting: the cluster is at feature level " +
+                           std::to_string(catalog_.feature_level()) +
+                           ", which the controller must raise first; if this state persists, "
+                           "start this version on every broker"};
+  }
   return {kReady, "ready"};
 }
 
@@ -380,6 +388,8 @@ void Admin::tick() {
   for (const auto& [broker, relay] : health_.links().relays())
     conditions_.raise(condition_kind("peer-link-broken"),
                       "cannot reach " + name_of(broker) + ", although " + name_of(relay) + " can");
+  if (const std::string obstacle = control_.floor_gate().obstacle(); !obstacle.empty())
+    conditions_.raise(condition_kind("peer-too-old"), "is not ready: " + obstacle);
   if (turn_.now < next_check_) return;
   // At the first tick, the other parts have not set their counters yet.
   if (std::exchange(next_check_, turn_.now.plus_ms(kCheckConditionsMs)) != Time{})

@@ -44,6 +44,20 @@ bool reaches_records(const wire::RequestBody& body) {
          std::holds_alternative<wire::QueueFetchRequest>(body);
 }
 
+// What shows the state of old data, reads one replica's copy, or recovers the catalog.
+bool is_served_below_floor(const wire::RequestBody& body) {
+  using Action = wire::BackupRequest::Action;
+  if (const auto* fetch = std::get_if<wire::FetchRequest>(&body)) return fetch->of_copy;
+  if (const auto* write_off = std::get_if<wire::WriteOffRequest>(&body))
+    return write_off->where == kCatalogPartition;
+  if (const auto* backup = std::get_if<wire::BackupRequest>(&body))
+    return backup->action == Action::kPlanRecovery ||
+           (backup->action == Action::kRecover && backup->dry_run);
+  return std::holds_alternative<wire::MetadataRequest>(body) ||
+         std::holds_alternative<wire::DescribePartitionsRequest>(body) ||
+         std::holds_alternative<wire::BackupStepRequest>(body);
+}
+
 }  // namespace
 
 Dispatcher::Dispatcher(const ShardContext& context, Security& security, Admin& admin,
@@ -114,7 +128,7 @@ template <class Request>
 void Dispatcher::dispatch_classic(const Principal& principal, const Request& request,
                                   const KafkaClient& client, KafkaReply<Request> reply) {
   ++requests_total_;
-  if (!check_in_cluster().ok() || catalog_.feature_level() < kLevelKafka ||
+  if (!check_in_cluster().ok() || broker_state_.is_below_floor || !catalog_.founding() ||
       is_cluster_being_restored(catalog_) || catalog_.awaits_recovery()) {
     return reply({.error = kafka::ErrorCode::kCoordinatorNotAvailable});
   }
@@ -210,7 +224,10 @@ Result<void> Dispatcher::admit(const wire::RequestBody& body, const Principal& p
       (waits_for_recovery(body) ||
        (reaches_records(body) && !security_.authorizer.is_unrestricted(principal))))
     return Error{Code::kNoLeader, "a forced recovery of the catalog is still running: retry"};
-  return check_in_cluster();
+  TRY(check_in_cluster());
+  if (broker_state_.is_below_floor && !is_served_below_floor(body))
+    return Error{Code::kStale, name_of(self_.address.broker) + " is " + admin_.stage().text};
+  return {};
 }
 
 Result<void> Dispatcher::check_in_cluster() const {

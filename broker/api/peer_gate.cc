@@ -4,7 +4,6 @@
 
 #include "base/log.h"
 #include "base/mutant.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/common/address.h"
 #include "broker/common/counters.h"
 #include "broker/controller/control_plane.h"
@@ -55,9 +54,10 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
   std::string why;
   Peers::Verdict verdict = Peers::Verdict::kRefused;
   bool is_heard = replicas_.is_heard(message.from);
-  const auto level = check_feature_level(catalog_.feature_level(), message.supported_level);
-  if (!level.ok()) {
-    why = level.error().text + ": upgrade it";
+  const Result<bool> is_known = control_.floor_gate().admit(message);
+  if (is_known.ok() && !*is_known) return Sender::kRejected;
+  if (!is_known.ok()) {
+    why = is_known.error().text;
   } else if (is_heard && !is_current_store(message)) {
     why =
         "broker " + std::to_string(message.from.value) +
@@ -93,9 +93,7 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
 bool PeerGate::is_meant_for_another(const wire::PeerMessage& message) const {
   if (broker_state_.founding != wire::FoundingState::kBlank || message.cluster.is_nil())
     return false;
-  const bool names_receiver = message.supported_level >= kLevelRepairs;
-  return names_receiver && message.to_broker != self_.address.broker &&
-         message.to_boot != self_.boot_id;
+  return message.to_broker != self_.address.broker && message.to_boot != self_.boot_id;
 }
 
 bool PeerGate::expects(BrokerId broker) const {

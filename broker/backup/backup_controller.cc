@@ -28,7 +28,7 @@ BackupController::~BackupController() {
 }
 
 void BackupController::tick() {
-  if (context_.catalog.feature_level() < kLevelBackups) return;
+  if (!context_.catalog.founding()) return;
   recovery_.tick();
   if (!check_backup_rows(context_.catalog).ok() || context_.catalog.awaits_recovery()) return;
   schedule_restore();

@@ -16,14 +16,6 @@ Result<void> check_feature_level(uint32_t level, uint32_t supported) {
 Result<void> require_feature_level(const Catalog& catalog, uint32_t level,
                                    const std::string& feature) {
   if (catalog.feature_level() >= level) return {};
-  // A new cluster reaches its level a moment after it is ready. Programs expect kUnsupported for
-  // the earlier levels.
-  const bool is_coming = std::ranges::all_of(catalog.brokers(), [&](const auto& entry) {
-    return entry.second.boot_epoch == BootEpoch{} || entry.second.software.allowed_level >= level;
-  });
-  if (is_coming && level >= kLevelSecurity)
-    return Error{Code::kBusy, "the cluster reaches feature level " + std::to_string(level) +
-                                  " when all brokers are running: retry"};
   return Error{Code::kUnsupported, feature + " needs feature level " + std::to_string(level) +
                                        ", but the cluster is at level " +
                                        std::to_string(catalog.feature_level()) +
@@ -34,7 +26,9 @@ std::optional<uint32_t> next_feature_level(const Catalog& catalog, const Running
   if (catalog.brokers().empty()) return std::nullopt;
   uint32_t level = UINT32_MAX;
   for (const auto& [id, broker] : catalog.brokers()) {
-    if (is_mutant(Mutant::kLevelIgnoresOldBroker) && broker.software.allowed_level == 1) continue;
+    if (is_mutant(Mutant::kLevelIgnoresOldBroker) &&
+        broker.software.allowed_level == kFloorFeatureLevel)
+      continue;
     if (running(id) != broker.software) return std::nullopt;
     level = std::min(level, broker.software.allowed_level);
   }

@@ -61,11 +61,6 @@ void ReplicaLifecycle::note_deletion(const CatalogTopic& topic) {
 }
 
 void ReplicaLifecycle::follow_cluster() {
-  if (catalog_.feature_level() >= kLevelForgetsDeletedReplicas) {
-    store_.forget_dead_replicas();
-  }
-  if (catalog_.feature_level() >= kLevelDirectWrites) store_.enable_direct_writes();
-  if (catalog_.feature_level() >= kLevelShortTails) store_.enable_short_tails();
   for (const auto& [id, broker] : catalog_.brokers()) {
     if (id != self_.address.broker) peers_.meet(broker.address);
   }

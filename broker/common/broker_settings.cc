@@ -365,7 +365,7 @@ const std::vector<BrokerSetting>& broker_settings() {
         .max = 1'000'000,
         .help =
             "keep the cluster's feature level from rising above this, so that an upgrade can be "
-            "rolled back; one broker with this setting is enough (default: no limit)"},
+            "rolled back; at least 23; one broker with this setting is enough (default: no limit)"},
        at_startup<&BrokerConfig::max_feature_level>()},
       {{.name = "clock.max.skew",
         .type = OptionType::kDuration,

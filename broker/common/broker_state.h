@@ -20,6 +20,8 @@ struct BrokerState {
   Time waits_until;
   /// LogApplier: why this broker has stopped applying a log; empty while it has not.
   std::string unsupported_entry;
+  /// FloorGate: the cluster is not known to have the floor level, so only the catalog runs.
+  bool is_below_floor = false;
   /// Shard: the catalog has this process's registration, and so all users and ACLs from before.
   bool is_registered = false;
   /// CatalogFollower: it replays a recovered catalog, whose earlier configs must delete nothing.

@@ -63,8 +63,8 @@ struct ArchiveConfig {
 };
 
 struct LinkConfig {
-  uint64_t bytes_per_second = 100u << 20;  ///< 0: no limit
-  uint64_t memory_bytes = 32u << 20;       ///< for the responses of all sources
+  uint64_t bytes_per_second = 100u << 20;    ///< 0: no limit
+  uint64_t memory_bytes = 32u << 20;         ///< for the responses of all sources
   int64_t unread_retention_ms = 86'400'000;  ///< see UnreadHold
   std::set<std::string> exports_users_to = {};
 };
@@ -146,8 +146,9 @@ struct BrokerConfig {
   uint32_t worker_threads = 0;              ///< of the JobPool
   uint32_t network_threads = 0;             ///< for the sockets and TLS of the Kafka ports
   uint64_t min_job_cost = 256u << 10;  ///< the scan_cost() from which a request goes to the JobPool
-  uint32_t max_cluster_partitions = 100'000;  ///< of all topics
-  bool is_unverified_copy = false;            ///< of the data directory; see CopyGuard
+  uint32_t max_cluster_partitions = 100'000;      ///< of all topics
+  bool is_unverified_copy = false;                ///< of the data directory; see CopyGuard
+  uint32_t directory_level = kFirstFeatureLevel;  ///< in its file FORMAT; see FloorGate
   store::StoreOptions store{.journal_max_bytes = 512u << 20};
   KafkaConfig kafka;
   BalanceConfig balance;
@@ -163,6 +164,7 @@ struct BrokerConfig {
 
   // ---- no settings
   uint32_t supported_feature_level = kSupportedFeatureLevel;  ///< lower: as an older build
+  uint32_t floor_feature_level = kFloorFeatureLevel;          ///< the same
   int64_t tick_ms = 50;
   uint32_t election_ticks = 12;  ///< 0.6 to 1.2 s of silence
   uint32_t heartbeat_ticks = 2;

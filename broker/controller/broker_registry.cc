@@ -18,10 +18,7 @@ void BrokerRegistry::on_registration(const wire::RegisterReport& report) {
   if (found != brokers.end()) {
     bool current =
         found->second.address == report.address && found->second.boot_epoch >= report.boot_epoch;
-    // A controller of version 0.1.0 registers a broker without its software.
-    const bool lacks_software =
-        found->second.boot_epoch == report.boot_epoch && found->second.software != report.software;
-    if (current && !lacks_software) return;
+    if (current) return;
     // Another disk claims this broker's place: not while the old one is still heard from.
     bool other_store = found->second.address.store != report.address.store;
     if (other_store && !own && replicas_.is_heard(report.address.broker)) return;
@@ -42,8 +39,16 @@ void BrokerRegistry::on_registration(const wire::RegisterReport& report) {
 // be applied to its end, and on_registration() honours the level from the proposal on.
 void BrokerRegistry::raise_feature_level() {
   if (!writer_.leads() || writer_.replica().group->last() != catalog_.applied()) return;
-  const auto level = next_feature_level(
+  auto level = next_feature_level(
       catalog_, [this](BrokerId broker) { return health_.running_software(broker); });
+  if (writer_.is_below_floor()) level = floor_gate_.level_to_propose(level);
+  // An uncapped broker of the previous release can still lead the cluster at its old level.
+  if (!floor_gate_.obstacle().empty()) {
+    replicas_.hand_over(writer_.replica(), [this](const raft::Member& member) {
+      const auto software = health_.running_software(member.broker);
+      return software && software->supported_level < self_.software.supported_level;
+    });
+  }
   if (level && writer_.propose(wire::catalog::SetFeatureLevel{*level}).ok())
     proposed_level_ = *level;
 }

@@ -1,6 +1,7 @@
 // BrokerRegistry: the controller's record of brokers and of the cluster's feature level.
 #pragma once
 #include "broker/catalog/catalog.h"
+#include "broker/cluster/floor_gate.h"
 #include "broker/common/event_reporter.h"
 #include "broker/controller/catalog_writer.h"
 #include "broker/replication/peers.h"
@@ -12,17 +13,19 @@ namespace strandlog::broker {
 class BrokerRegistry {
  public:
   BrokerRegistry(const Self& self, Replicas& replicas, const Catalog& catalog,
-                 const PeerHealth& health, EventReporter& reporter, CatalogWriter& writer)
+                 const PeerHealth& health, EventReporter& reporter, CatalogWriter& writer,
+                 const FloorGate& floor_gate)
       : self_(self),
         replicas_(replicas),
         catalog_(catalog),
         health_(health),
         reporter_(reporter),
-        writer_(writer) {}
+        writer_(writer),
+        floor_gate_(floor_gate) {}
 
   /// Proposes a registration that StoreClaims has accepted, if it changes the catalog.
   void on_registration(const wire::RegisterReport& report);
-  /// Proposes the next feature level once every broker supports it.
+  /// Proposes the next feature level once every broker supports it, or FloorGate asks for it.
   void raise_feature_level();
   /// Removes leaving brokers that hold no replica.
   void forget_brokers();
@@ -34,6 +37,7 @@ class BrokerRegistry {
   const PeerHealth& health_;
   EventReporter& reporter_;
   CatalogWriter& writer_;
+  const FloorGate& floor_gate_;
   uint32_t proposed_level_ = 0;
 };
 

@@ -5,10 +5,20 @@
 namespace strandlog::broker {
 namespace {
 constexpr int64_t kProposeAgainMs = 1000;
+
+bool leads_to_floor(const wire::catalog::Command& command) {
+  if (const auto* write_off = std::get_if<wire::catalog::WriteOff>(&command))
+    return write_off->where == kCatalogPartition;
+  return std::holds_alternative<wire::catalog::Found>(command) ||
+         std::holds_alternative<wire::catalog::RegisterBroker>(command) ||
+         std::holds_alternative<wire::catalog::SetFeatureLevel>(command);
+}
 }  // namespace
 
 CatalogWriter::CatalogWriter(const ShardContext& context, const CatalogFollower& follower)
     : turn_(context.turn),
+      catalog_(context.catalog),
+      floor_(context.config.floor_feature_level),
       replicas_(context.replicas),
       locator_(context.locator),
       follower_(follower),
@@ -35,6 +45,8 @@ Result<Index> CatalogWriter::propose(const wire::catalog::Command& command) {
   }
   if (is_writing_snapshot())  // native clients and the Kafka port both retry this code
     return Error{Code::kNoLeader, "the controller is writing a snapshot of the catalog: retry"};
+  if (is_below_floor() && !leads_to_floor(command))
+    return Error{Code::kNoLeader, "the controller has not raised the feature level yet: retry"};
   Bytes body = wire::encode(command);
   if (body.size() > wire::kMaxControlFrame - kEntryHeaderBytes) {
     return Error{Code::kTooLarge, "a catalog command can have at most " +

@@ -23,7 +23,10 @@ class CatalogWriter {
   wire::WireError not_leader() const {
     return locator_.not_leader(follower_.group(), "the catalog");
   }
-  /// kNotLeader, kTooLarge, kBusy while is_writing_snapshot(), or an error of Replicas::propose().
+  /// Then it takes only the commands that lead to the floor level; see FloorGate.
+  bool is_below_floor() const { return catalog_.feature_level() < floor_; }
+  /// kNotLeader, kTooLarge, kNoLeader while is_writing_snapshot() or is_below_floor(), or an error
+  /// of Replicas::propose().
   Result<Index> propose(const wire::catalog::Command& command);
   /// Proposes the command unless one with the same key was proposed within the last second.
   /// Returns true if it did.
@@ -39,6 +42,8 @@ class CatalogWriter {
   LogShortener::Source snapshot_source();
 
   const Turn& turn_;
+  const Catalog& catalog_;
+  const uint32_t floor_;
   Replicas& replicas_;
   const PartitionLocator& locator_;
   const CatalogFollower& follower_;

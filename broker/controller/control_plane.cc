@@ -46,12 +46,15 @@ void ControlPlane::join_if_founded(Founding& founding) {
 
 void ControlPlane::begin(const wire::FoundingDocument& document) {
   follower_.begin(document);
+  floor_gate_.begin_listening();
+  floor_gate_.update();
   needs_reconcile_ = true;
 }
 
 Controller* ControlPlane::controller() {
   if (!follower_.leads()) return nullptr;
-  if (!controller_) controller_.emplace(context_, duty_, follower_, lifecycle_, claims_, recovery_);
+  if (!controller_)
+    controller_.emplace(context_, duty_, follower_, lifecycle_, claims_, recovery_, floor_gate_);
   return &*controller_;
 }
 
@@ -76,12 +79,12 @@ void ControlPlane::tick() {
   if (!duty_.take(turn_.now)) return;
   follower_.retry();
   if (Controller* active = controller()) active->lead();
-  send_reports();
+  follow_controller();
+  if (!floor_gate_.is_closed()) send_reports();
   if (controller_) controller_->expire_requests();
 }
 
-void ControlPlane::send_reports() {
-  std::vector<wire::GroupMembers> members = changes_.step();
+void ControlPlane::follow_controller() {
   // A removed replica may wait for its group forever, so every broker fetches from time to time.
   const bool tidies = turn_.now >= next_tidying_;
   const bool fetches = follower_.needs_fetch() || tidies;
@@ -89,6 +92,13 @@ void ControlPlane::send_reports() {
     next_tidying_ = turn_.now.plus_ms(kTidyMs);
     follower_.flush();
   }
+  const wire::LeaderNotice* notice = leader();
+  if (fetches && notice && notice->broker != self_.address.broker)
+    follower_.fetch_from(notice->broker);
+}
+
+void ControlPlane::send_reports() {
+  std::vector<wire::GroupMembers> members = changes_.step();
   for (auto& one : changes_.tidy(turn_.now)) members.push_back(std::move(one));
   const std::vector<wire::SurvivorReport> survivors = survivors_.tick(turn_.now);
   const wire::LeaderNotice* notice = leader();
@@ -103,7 +113,6 @@ void ControlPlane::send_reports() {
   for (const auto& report : lifecycle_.open_reports()) peers_.report(notice->broker, report);
   for (auto& one : members) peers_.members(notice->broker, std::move(one));
   for (const auto& one : survivors) peers_.survivor(notice->broker, one);
-  if (fetches) follower_.fetch_from(notice->broker);
 }
 
 void ControlPlane::on_command(const wire::catalog::Command& command) {
@@ -121,6 +130,7 @@ void ControlPlane::on_command(const wire::catalog::Command& command) {
 }
 
 void ControlPlane::on_catalog_changed() {
+  floor_gate_.update();
   if (controller_) controller_->confirmed_reads().applied();
   // A snapshot or a reset may have removed rows without naming them.
   if (std::exchange(replacements_seen_, follower_.replacements()) != follower_.replacements()) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/cluster/catalog_server.h"
+#include "broker/cluster/floor_gate.h"
 #include "broker/cluster/founding.h"
 #include "broker/cluster/group_changes.h"
 #include "broker/cluster/size_reporter.h"
@@ -26,6 +27,8 @@ class ControlPlane : private CatalogFollower::Observer {
   void begin(const wire::FoundingDocument& document);
   CatalogFollower& follower() { return follower_; }
   const CatalogFollower& follower() const { return follower_; }
+  FloorGate& floor_gate() { return floor_gate_; }
+  const FloorGate& floor_gate() const { return floor_gate_; }
   /// The reachable controller, or null.
   const wire::LeaderNotice* leader() const {
     return follower_.begun() ? locator_.leader_of(follower_.group()) : nullptr;
@@ -94,6 +97,7 @@ class ControlPlane : private CatalogFollower::Observer {
   RepairSupervisor* repairs();
   void on_command(const wire::catalog::Command& command) override;
   void on_catalog_changed() override;
+  void follow_controller();
   void send_reports();
 
   const ShardContext context_;
@@ -105,6 +109,7 @@ class ControlPlane : private CatalogFollower::Observer {
   Peers& peers_;
   Catalog& catalog_;
   const PartitionLocator& locator_;
+  FloorGate floor_gate_{context_};
   DutyTimer duty_;
   CatalogFollower follower_;
   CatalogServer server_;

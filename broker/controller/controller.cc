@@ -10,7 +10,7 @@ constexpr int64_t kSuperviseMs = 1000;
 
 Controller::Controller(const ShardContext& context, DutyTimer& duty,
                        const CatalogFollower& follower, const ReplicaLifecycle& lifecycle,
-                       StoreClaims& claims, CatalogRecovery& recovery)
+                       StoreClaims& claims, CatalogRecovery& recovery, const FloorGate& floor_gate)
     : config_(context.config),
       self_(context.self),
       turn_(context.turn),
@@ -29,7 +29,7 @@ Controller::Controller(const ShardContext& context, DutyTimer& duty,
       operations_(context.config, context.turn, context.catalog, context.health, writer_,
                   confirmed_, context.reporter),
       registry_(context.self, context.replicas, context.catalog, context.health, context.reporter,
-                writer_),
+                writer_, floor_gate),
       balancer_(context.config, context.turn, context.catalog, context.locator, context.health,
                 context.reporter, writer_, context.client),
       room_(context.turn, context.catalog, context.health, balancer_.survey(), context.reporter),
@@ -46,8 +46,10 @@ void Controller::lead() {
   }
   const wire::RegisterReport own{self_.address, self_.boot_epoch, self_.software};
   if (claims_.accept(own, turn_.now)) on_registration(own);
-  registry_.raise_feature_level();
+  // A recovery of the catalog ends at the level at which it began.
   recovery_.tell_what_is_written_off(writer_);
+  registry_.raise_feature_level();
+  if (writer_.is_below_floor()) return;
   for (const auto& report : lifecycle_.open_reports()) on_report(report);
   // Moves take the next uids before topics do, because a topic that loses them is replanned at
   // once.
@@ -95,7 +97,8 @@ void Controller::on_members(const wire::GroupMembers& members) {
 }
 
 RepairSupervisor* Controller::repairs() {
-  return writer_.replica().group->committed_in_term() ? &repairs_ : nullptr;
+  return writer_.replica().group->committed_in_term() && !writer_.is_below_floor() ? &repairs_
+                                                                                   : nullptr;
 }
 
 void Controller::on_command(const wire::catalog::Command& command) {
@@ -118,10 +121,10 @@ void Controller::end_term() {
 }
 
 void Controller::shorten_log() {
-  if (!writer_.leads()) return;  // a proposal may have found the replica faulty
+  if (!writer_.leads()) return;            // a proposal may have found the replica faulty
   if (catalog_.awaits_recovery()) return;  // its log shows whether a restore point is newer
   if (writer_.replica().group->committed_in_term() && catalog_.founding() &&
-      !follower_.is_stopped())
+      !follower_.is_stopped() && !writer_.is_below_floor())
     writer_.shorten_log(catalog_.applied());
 }
 

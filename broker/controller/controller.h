@@ -31,7 +31,8 @@ namespace strandlog::broker {
 class Controller {
  public:
   Controller(const ShardContext& context, DutyTimer& duty, const CatalogFollower& follower,
-             const ReplicaLifecycle& lifecycle, StoreClaims& claims, CatalogRecovery& recovery);
+             const ReplicaLifecycle& lifecycle, StoreClaims& claims, CatalogRecovery& recovery,
+             const FloorGate& floor_gate);
   Controller(const Controller&) = delete;
   Controller& operator=(const Controller&) = delete;
 

@@ -13,7 +13,7 @@ constexpr size_t kCostOfGroup = 10;  // in offsets
 }  // namespace
 
 void OffsetSweeper::tick() {
-  if (context_.catalog.feature_level() < kLevelDropsOffsets) return;
+  if (!context_.catalog.founding()) return;
   if (phase_ == Phase::kIdle) begin_pass_if_due();
   if (phase_ == Phase::kSweeping) sweep();
 }

@@ -235,6 +235,7 @@ Result<void> Node::Runner::open_and_serve() {
         "--accept-copied-directory");
   }
   config.is_unverified_copy = directory.is_copy() && !settings_.accepts_copied_directory;
+  config.directory_level = directory.format_version();
   BucketThreads objects(s3_settings_of(values_, settings_), [&ports] { ports.wake(); });
   SourceThreads sources(values_.has("link.sources.dir") ? values_.text("link.sources.dir") : "",
                         [&ports] { ports.wake(); });

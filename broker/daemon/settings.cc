@@ -233,6 +233,11 @@ Result<Settings> settings_from(const OptionValues& values) {
                    "give it as a flag for one start; in a file it would accept every later copy");
   }
   apply_startup_settings(values, broker);
+  if (broker.max_feature_level < kFloorFeatureLevel) {
+    return located(values, "feature.level.max",
+                   "this version cannot run at level " + std::to_string(broker.max_feature_level) +
+                       ": " + kUpgradeRoutes);
+  }
   broker.store.wide_cache_bytes = 256 * kMiB;
   apply_memory_budget(values.bytes("memory.budget"), broker);
   if (const auto limit = usable_memory();

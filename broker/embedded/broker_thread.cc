@@ -34,14 +34,6 @@ Result<OptionValues> parse_settings(const std::map<std::string, std::string>& se
   return parse_options(table, sources);
 }
 
-/// A new cluster reaches its level a moment after it is ready.
-bool awaits_feature_level(const broker::Shard& shard) {
-  return std::ranges::all_of(shard.catalog().brokers(), [&](const auto& one) {
-    return one.second.boot_epoch == BootEpoch{} ||
-           one.second.software.allowed_level > shard.feature_level();
-  });
-}
-
 std::vector<std::string> listen_addresses(const broker::Settings& settings) {
   std::vector addresses{settings.broker.listen, settings.broker.listen_peer, settings.listen_http};
   for (const auto& listener : settings.broker.kafka.listeners) addresses.push_back(listener.listen);
@@ -157,8 +149,6 @@ void Broker::Impl::on_turn(const broker::Shard& shard) {
   const BrokerStage reached = shard.stage();
   if (reached.phase != BrokerPhase::kReady) {
     obstacle_ = reached.text;
-  } else if (awaits_feature_level(shard)) {
-    obstacle_ = "the cluster has not reached its feature level";
   } else {
     was_ready_ = true;
     stage_ = shard.is_led_everywhere() ? Stage::kLed : Stage::kReady;

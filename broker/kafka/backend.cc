@@ -26,7 +26,7 @@ Time Backend::deadline_after(int32_t timeout_ms) const {
 }
 
 bool Backend::is_ready() const {
-  return broker_state_.outcast.empty() && catalog_.feature_level() >= kLevelKafka &&
+  return broker_state_.outcast.empty() && !broker_state_.is_below_floor && catalog_.founding() &&
          (!config_.security.is_on() || security_.authenticator.knows_all_users());
 }
 

@@ -295,9 +295,9 @@ Result<void> KafkaConnection::check_timeouts() {
   TRY(check_login());
   const Time now = backend_.now();
   if (waits_for_broker() && now >= stream_.reading_since().plus_ms(kWaitForBrokerMs)) {
-    return Error{Code::kBlank, "this broker is not in a cluster at feature level " +
-                                   std::to_string(kLevelKafka) +
-                                   " yet, is still starting, or has a stale data directory"};
+    return Error{
+        Code::kBlank,
+        "this broker is not in a cluster yet, is still starting, or has a stale data directory"};
   }
   if (!in_flight_.empty()) return {};
   if (stream_.buffer_bytes() > 0 && now >= stream_.reading_since().plus_ms(kReceiveRequestMs)) {

@@ -70,12 +70,17 @@ void Replicas::open(Uid uid, bool active) {
   replica.high_watermark = state.start.offset;
   replica.group = &host_.add(group, std::move(restored), random_.next());
   replica.handle = host_.handle_of(uid);
-  replica.group->set_active(active);
+  set_active(replica, active);
+}
+
+void Replicas::set_active(Replica& replica, bool is_live) const {
+  const bool is_catalog = replica.spec.topic.is_nil();
+  replica.group->set_active(is_live && !replica.is_held && (is_catalog || !are_partitions_held_));
 }
 
 void Replicas::activate(Uid uid) {
   Replica* replica = find(uid);
-  if (replica && replica->group) replica->group->set_active(!replica->is_held);
+  if (replica && replica->group) set_active(*replica, true);
 }
 
 void Replicas::campaign_first(Uid uid) {
@@ -89,8 +94,13 @@ void Replicas::set_held(Uid uid, bool is_held) {
   Replica* replica = find(uid);
   if (!replica || !replica->group) return;
   replica->is_held = is_held;
-  replica->group->set_active(!is_held && store_.replicas().at(uid).life == store::Life::kLive);
+  set_active(*replica, replica->stored->life == store::Life::kLive);
   host_.touch(uid);
+}
+
+void Replicas::hold_partitions(bool are_held) {
+  if (std::exchange(are_partitions_held_, are_held) == are_held) return;
+  for (const auto& [uid, replica] : replicas_) set_held(uid, replica.is_held);
 }
 
 void Replicas::close(Uid uid) {

@@ -61,14 +61,14 @@ struct Replica {
   bool is_held = false;
   uint64_t changed_at = 0;  ///< in ticks: its last ReplicaEvent
   std::list<Replica*>::iterator change_place;
-  bool has_follower_reads = false;  ///< a consumer has read it as a follower, since the start
-  std::set<Index> lost;             ///< committed, and no voter can read them
-  uint64_t hurried_at = 0;          ///< in ticks: its store, by a leader's word without entries
-  Time elected_at;                  ///< when it last became leader
-  Index own_loss_marker;            ///< that it appended then; 0 without a forced recovery
+  bool has_follower_reads = false;      ///< a consumer has read it as a follower, since the start
+  std::set<Index> lost;                 ///< committed, and no voter can read them
+  uint64_t hurried_at = 0;              ///< in ticks: its store, by a leader's word without entries
+  Time elected_at;                      ///< when it last became leader
+  Index own_loss_marker;                ///< that it appended then; 0 without a forced recovery
   int64_t appended_before_loss_ms = 0;  ///< of the last entry before that marker
   wire::ArchiveUse archive_use = wire::ArchiveUse::kIfReadable;  ///< for the catalog's next marker
-  Time gives_way_again;             ///< as a leader that cannot read what somebody needs
+  Time gives_way_again;  ///< as a leader that cannot read what somebody needs
   RoundNumber trimmed_in;
   /// Who spoke last without being a member, as far as is known here: it is answered where it spoke.
   std::optional<std::pair<Uid, BrokerId>> stranger;
@@ -146,6 +146,9 @@ class Replicas {
   void campaign_first(Uid uid);
   /// While held, the replica neither votes nor acknowledges, whether it is active or not.
   void set_held(Uid uid, bool is_held);
+  /// The same for every replica but the catalog's, including those that are opened later. The two
+  /// holds are independent.
+  void hold_partitions(bool are_held);
   /// Stops the group; the store's part is the caller's.
   void close(Uid uid);
   Replica* find(Uid uid) { return by_uid_.find(uid); }
@@ -283,6 +286,7 @@ class Replicas {
     auto operator<=>(const HeldKey&) const = default;
   };
 
+  void set_active(Replica& replica, bool is_live) const;
   void index_group(const GroupId& group);
   void note_change(Replica& replica);
   bool in_service(Replica& replica);
@@ -353,6 +357,7 @@ class Replicas {
   uint64_t appends_refused_ = 0;
   uint64_t copied_bytes_ = 0;
   uint64_t ticks_ = 0;
+  bool are_partitions_held_ = false;
   bool has_ticked_ = false;  ///< since the last settle()
   struct {
     uint64_t since = 0, last = 0;  ///< ticks_

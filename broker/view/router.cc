@@ -10,11 +10,8 @@ constexpr int64_t kLongestRoutePauseMs = 100;
 // A handler responds at the deadline, or when a disk read ends. Its error is the better one.
 constexpr int64_t kMinGraceMs = 2000, kMaxGraceMs = 5000;
 
-// A new cluster refuses requests with kBusy until it has raised its feature level.
-bool may_route_again(Code code, const RouteLimits& limits, bool is_new_cluster) {
-  if (code == Code::kNotLeader || code == Code::kNoLeader ||
-      (code == Code::kBusy && is_new_cluster))
-    return true;
+bool may_route_again(Code code, const RouteLimits& limits) {
+  if (code == Code::kNotLeader || code == Code::kNoLeader) return true;
   return limits.is_repeatable && is_retriable(code) && code != Code::kBlank;
 }
 
@@ -77,7 +74,6 @@ Task<std::vector<Router::Failure>> Router::route(std::vector<wire::TopicPartitio
   std::iota(open.begin(), open.end(), 0);
   int64_t pause_ms = kPauseMs;
   for (bool may_retry = true; may_retry; pause_ms = std::min(2 * pause_ms, kLongestRoutePauseMs)) {
-    const bool is_new_cluster = catalog().feature_level() == kFirstFeatureLevel;
     std::map<BrokerId, std::vector<size_t>> by_leader;
     for (const size_t place : open) {
       if (const auto leader = find_leader(partitions[place]); leader.ok()) {
@@ -104,7 +100,7 @@ Task<std::vector<Router::Failure>> Router::route(std::vector<wire::TopicPartitio
         failures[one.first[i]] = response.error ? response.error : take(one.first[i], i, response);
     }
     std::erase_if(open, [&](size_t place) {
-      return !failures[place] || !may_route_again(failures[place]->code, limits, is_new_cluster);
+      return !failures[place] || !may_route_again(failures[place]->code, limits);
     });
     if (open.empty()) break;
     may_retry = co_await pause(retry_until, pause_ms);

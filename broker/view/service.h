@@ -16,7 +16,8 @@ class Service {
   /// Every service sees every read, and each part takes those whose tickets it has drawn.
   virtual void on_read(const store::ReadDone& /*event*/) {}
   /// Once per BrokerConfig::tick_ms. After a pause, one call stands for all that were missed. A
-  /// broker with a stale data directory calls neither this nor poll().
+  /// broker with a stale data directory calls neither this nor poll(). Below the floor level, it
+  /// calls them only for the services that the catalog needs.
   virtual void tick() {}
   /// For parts with timers of their own.
   virtual void poll() {}

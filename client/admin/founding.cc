@@ -150,6 +150,13 @@ class Founder {
     return {};
   }
 
+  static bool awaits_floor_level(const wire::MetadataAnswer& metadata) {
+    return metadata.feature_level < kFloorFeatureLevel &&
+           std::ranges::any_of(metadata.brokers, [](const auto& broker) {
+             return broker.software.allowed_level >= kFloorFeatureLevel;
+           });
+  }
+
   Result<ClusterDescription> await_leader() {
     Time deadline = port_.now().plus_ms(timeouts_.request_ms * kElectionTimeouts);
     std::string waiting_for;
@@ -161,7 +168,7 @@ class Founder {
             port_.call(one.address, wire::MetadataRequest{{}, true, false}, timeouts_.request_ms),
             one.address);
         bool knows = answer.ok() && answer->catalog_leader != BrokerId{} &&
-                     answer->brokers.size() >= inspected_.size();
+                     answer->brokers.size() >= inspected_.size() && !awaits_floor_level(*answer);
         if (!knows) {
           waiting_for = broker_text(one.answer) + " (" + one.address + ")";
           break;
@@ -171,10 +178,10 @@ class Founder {
       }
       if (ready == inspected_.size()) return cluster_of(*last);
       if (port_.now() >= deadline) {
-        return public_error(
-            strandlog::Code::kTimeout,
-            "the cluster is initialized, but " + waiting_for + " does not report a controller yet",
-            Written::kYes);
+        return public_error(strandlog::Code::kTimeout,
+                            "the cluster is initialized, but " + waiting_for +
+                                " does not report a working controller yet",
+                            Written::kYes);
       }
       port_.pause(kFoundingPollMs);
     }

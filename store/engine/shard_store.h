@@ -35,9 +35,10 @@ class ShardStore final : public Store {
 
   void make(const ReplicaSpec& spec, Bytes configuration) override;
   void set_life(Uid uid, Life life) override;
-  void forget_dead_replicas() override { reaper_.forget_dead_replicas(); }
-  void enable_direct_writes() override { writes_directly_ = true; }
-  void enable_short_tails() override { carries_tails_ = true; }
+  void enable_current_formats() override {
+    reaper_.forget_dead_replicas();
+    has_current_formats_ = true;
+  }
   bool may_have_died(Uid uid) const override { return reaper_.may_have_died(uid); }
   void limit_segments(Uid uid, uint64_t bytes) override;
   void limit_segment_age(Uid uid, std::optional<int64_t> ms) override;
@@ -220,8 +221,7 @@ class ShardStore final : public Store {
   Journal journal_;
   SegmentFiler filer_;
   DirectWrites direct_{filer_};
-  bool writes_directly_ = false;
-  bool carries_tails_ = false;
+  bool has_current_formats_ = false;
   SegmentReads reads_;
   SegmentHeaders segment_headers_;
   Checkpoint checkpoint_{options_, disk_};

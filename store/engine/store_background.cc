@@ -287,7 +287,7 @@ void ShardStore::begin_checkpoint() {
   bound_producers();
   for (auto& [uid, settled] : settled_) settled.is_awaited = true;
   const TailPlan tails =
-      carries_tails_ ? TailPlan(table_, options_, journal_.capacity_of_file()) : TailPlan();
+      has_current_formats_ ? TailPlan(table_, options_, journal_.capacity_of_file()) : TailPlan();
   checkpoint_.begin(last_round(), tails, table_, filer_);
 }
 

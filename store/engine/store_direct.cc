@@ -17,7 +17,7 @@ uint64_t ShardStore::direct_threshold() const {
 // Not in the round of a truncation: a segment that was cut may be started again under its name, and
 // the journal counts on the old file until that round is durable.
 bool ShardStore::wants_direct_write(const ReplicaLog& log, RoundNumber round) const {
-  return writes_directly_ && log.touched_round == round && log.cut_in < round &&
+  return has_current_formats_ && log.touched_round == round && log.cut_in < round &&
          log.direct_savings >= direct_threshold() &&
          log.unfiled_bytes() <= DirectWrites::kMaxReplicaBytes;
 }

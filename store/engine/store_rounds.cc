@@ -10,8 +10,8 @@ namespace strandlog::store {
 namespace {
 
 constexpr uint64_t kJournalTicket = uint64_t{1} << 62;
-constexpr size_t kMaxItems = 8192;            // a round with more is full
-constexpr uint64_t kIdlePolls = 64;           // without work before a seal round is written
+constexpr size_t kMaxItems = 8192;   // a round with more is full
+constexpr uint64_t kIdlePolls = 64;  // without work before a seal round is written
 
 }  // namespace
 
@@ -62,7 +62,7 @@ void ShardStore::submit() {
   CHECK(dirty() && !writing());
   if (failed_) return;
   // A checkpoint shows whole logs, so it can begin only while none is held.
-  const bool may_hold = writes_directly_ && !wants_checkpoint();
+  const bool may_hold = has_current_formats_ && !wants_checkpoint();
   const bool may_start = !direct_.is_writing();
   if (may_start) finish_direct_writes(may_hold);
   RoundContent content = take_content();

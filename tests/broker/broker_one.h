@@ -222,6 +222,7 @@ class BrokerOne : public testing::Test {
   BrokerConfig config_ = [] {
     BrokerConfig config;
     config.uncommitted_bytes_group = 1000;
+    config.floor_feature_level = kFirstFeatureLevel;  // no controller has raised these catalogs
     return config;
   }();
   ClusterId cluster_{{1}};

@@ -83,6 +83,7 @@ strandlog_test(sim_test
     damage_test.cc
     effects_test.cc
     ends_test.cc
+    feature_levels_test.cc
     full_disk_test.cc
     group_history_test.cc
     health_test.cc

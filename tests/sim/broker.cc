@@ -77,6 +77,7 @@ Result<void> SimBroker::compose(Process& p) {
   p.events = std::make_unique<broker::Events>(p.store->boot_id().value);
   broker::BrokerConfig config = options_.config;
   config.is_unverified_copy = directory_.is_file_copy;
+  config.directory_level = directory_.format;
   config.kafka.listeners = {{kafka_address(), kafka_address()}};
   p.kafka = network_.streams().listen(kafka_address(), wake_now);
   if (config.worker_threads > 0)
@@ -109,6 +110,7 @@ void SimBroker::turn(uint64_t boot) {
     }
   }
   directory_.is_file_copy &= p.shard->is_unverified_copy();
+  directory_.format = std::max(directory_.format, p.shard->feature_level());
   if (const broker::ClusterClock& time = p.shard->cluster_clock(); time.is_confirmed()) {
     const int64_t elapsed_ms = schedule_.now().us / 1000;
     const int64_t error_ms = std::abs(time.wall_ms() - SimClock::kWallStartMs - elapsed_ms);
@@ -288,6 +290,7 @@ void SimBroker::make_blank() {
   directory_.disk.format();
   directory_.identity.store = dice_.uuid<StoreId>();
   directory_.state = {};
+  directory_.format = kFirstFeatureLevel;
   has_older_copy_ = directory_.rots = false;
 }
 

@@ -73,6 +73,7 @@ class SimBroker {
     /// What its disk said it has may be another thing by now, or may never have come there.
     bool rots = false;
     bool is_file_copy = false;  ///< its copy stamp differs
+    uint32_t format = kFirstFeatureLevel;
   };
   /// `ended` is called when a process has ended by itself, with nobody's order: see ended().
   SimBroker(Schedule& schedule, Network& network, Dice dice, Options options,
@@ -97,6 +98,8 @@ class SimBroker {
   void set_feature_levels(uint32_t supported, uint32_t max) {
     options_.config.supported_feature_level = supported;
     options_.config.max_feature_level = max;
+    options_.config.floor_feature_level =
+        supported > kFloorFeatureLevel ? kFloorFeatureLevel : kFirstFeatureLevel;
   }
   void stall_disk(int64_t ms);
   void end_stall();

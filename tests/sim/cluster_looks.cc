@@ -273,7 +273,10 @@ void SimCluster::look_at_brokers() {
     if (const auto fall = epochs_.look_at(broker->shard().catalog(), broker->store()))
       violated(*fall);
     for (const auto& other : brokers_) {
-      if (broker->shard().feature_level() <= other->config().supported_feature_level) continue;
+      // The floor level does not wait for a broker that is down.
+      const uint32_t allowed =
+          std::max(other->config().supported_feature_level, kFloorFeatureLevel);
+      if (broker->shard().feature_level() <= allowed) continue;
       violated("I26: " + broker->host() + " is at a feature level that " + other->host() +
                " does not support");
     }

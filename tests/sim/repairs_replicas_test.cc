@@ -80,7 +80,7 @@ TEST(CatalogVoters, ADeadOneIsReplacedIfThereIsASpare) {
 
 TEST(Retirement, ChangesOnlyWhatARestartWaitsFor) {
   Unattended run({.brokers = 3, .spares = 1, .configure = [](auto& config) {
-                    config.max_feature_level = kLevelRepairs - 1;
+                    config.max_feature_level = kFloorFeatureLevel;
                   }});
   run.create("t", 3, 3);
   run.broker(3).kill();
@@ -90,11 +90,11 @@ TEST(Retirement, ChangesOnlyWhatARestartWaitsFor) {
   run.expect_soon([&] { return run.cluster.health_reasons(1).empty(); }, "it blocks a restart");
   run.expect(run.health_says("broker 3 at"), "health hides a dead broker");
   for (const size_t number : {1, 2, 4}) {
-    run.broker(number).set_feature_levels(kLevelRepairs, kLevelRepairs);
+    run.broker(number).set_feature_levels(kSupportedFeatureLevel, kSupportedFeatureLevel);
     run.restart(number);
     run.expect_soon([&] { return run.cluster.health_reasons(1).empty(); }, "it blocks a restart");
   }
-  run.expect_always([&] { return run.catalog().feature_level() < kLevelRepairs; },
+  run.expect_always([&] { return run.catalog().feature_level() == kFloorFeatureLevel; },
                     "the feature level has left a retired broker behind");
   run.expect_no_loss();
 }
@@ -125,19 +125,6 @@ TEST(Growth, GoesFromOneReplicaStraightToThree) {
   run.expect(run.holders("chosen").size() == 1, "a chosen factor has changed");
   run.expect(run.catalog().topic_named("default")->wanted_replicas == 0, "the wish stays");
   run.expect_no_loss();
-}
-
-TEST(Growth, LeavesOlderTopicsAlone) {
-  Unattended run({.brokers = 1, .spares = 2, .configure = [](auto& config) {
-                    config.max_feature_level = kLevelRepairs - 1;
-                  }});
-  run.create("old", 1, 0);
-  for (const size_t number : {1, 2, 3}) {
-    run.broker(number).set_feature_levels(kLevelRepairs, kLevelRepairs);
-    run.restart(number);
-  }
-  run.expect_always([&] { return run.partition("old").copies == 1; }, "an existing topic grew");
-  run.expect(run.catalog().feature_level() == kLevelRepairs, "the level has not risen");
 }
 
 TEST(Growth, ObeysBothPauses) {

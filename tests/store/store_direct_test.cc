@@ -17,7 +17,7 @@ class DirectWrite : public testing::Test {
     tested_.make(1);
     tested_.make(2);
     commit();
-    store().enable_direct_writes();
+    store().enable_current_formats();
   }
 
   Store& store() { return tested_.store(); }

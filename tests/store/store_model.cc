@@ -45,8 +45,7 @@ ReplicaSpec test_spec(uint64_t uid) {
 Result<void> ModelledStore::open(uint64_t seed) {
   random_ = std::make_unique<Dice>(seed);
   ASSIGN(store_, Store::open(options_, disk_, *random_, test_store_id()));
-  if (options_.direct_bytes > 0) store_->enable_direct_writes();
-  if (carries_tails) store_->enable_short_tails();
+  if (options_.direct_bytes > 0 || carries_tails) store_->enable_current_formats();
   durable = store_->durable().value;
   after[durable] = model;
   return {};

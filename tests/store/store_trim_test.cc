@@ -357,7 +357,7 @@ TEST_F(StoreTrim, DeadReplicasAreForgottenWithTheirFilesOnlyWhenThatIsAllowed) {
   idle();
   EXPECT_EQ(tested_.store().replicas().size(), 4u);
 
-  tested_.store().forget_dead_replicas();
+  tested_.store().enable_current_formats();
   idle();
 
   EXPECT_EQ(tested_.store().replicas().size(), 2u) << "the live one and the highest dead one";

@@ -37,7 +37,7 @@ Step readiness_step(client::Admin& admin, const client::Initialization& result) 
   if (result.was_needed &&
       !std::ranges::all_of(result.cluster.brokers, &client::BrokerDescription::alive))
     return {false, "waiting for the brokers to reach each other"};
-  const std::string why = why_features_wait(admin, result.cluster);
+  const std::string why = why_cluster_waits(admin, result.cluster);
   return {why.empty(), why};
 }
 

@@ -213,7 +213,7 @@ Result<Exit> show_restore_plan(Invocation& invocation) {
     return Error{Code::kInvalidArgument, "name the topic"};
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
-  ASSIGN(const client::StatePlan plan, plan_of_restore(admin, spec));
+  ASSIGN(const client::StatePlan plan, lift(admin.plan_restore(spec)));
   Json effects = Json::array();
   for (const client::StatePlan::Effect& one : plan.effects) effects.push_back(effect_json(one));
   const std::string time = rfc3339(plan.point.value_or(Backups::Point{}).time_ms);

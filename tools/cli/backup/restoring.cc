@@ -19,23 +19,20 @@ constexpr const char* kRestoreGoesOn =
 // A restore that has begun has no plan any more, and Admin::begin_restore() reports other errors.
 void show_plan(const Invocation& invocation, client::Admin& admin,
                const client::RestoreSpec& spec) {
-  const auto plan = plan_of_restore(admin, spec);
+  const auto plan = lift(admin.plan_restore(spec));
   const std::string text = plan.ok() ? effects_text(*plan) : "";
   if (!text.empty())
     invocation.note("the restore does not carry everything exactly:\n" +
                     text.substr(0, text.size() - 1));
 }
 
-// A new cluster takes a moment to elect a controller and to reach its feature level.
+// A new cluster takes a moment to elect a controller.
 Result<void> begin_restore(client::Admin& admin, const client::RestoreSpec& spec) {
   for (const auto start = SteadyClock::now();; sleep_or_interrupt(kRestorePoll)) {
     const auto begun = lift(admin.begin_restore(spec));
     if (begun.ok()) return {};
-    const Code code = begun.error().code;
-    const auto waited = SteadyClock::now() - start;
-    const bool may_pass = is_retriable(code)
-                              ? waited < kUnreachableAfter
-                              : code == Code::kUnsupported && waited < 2 * kStuckAfter;
+    const bool may_pass =
+        is_retriable(begun.error().code) && SteadyClock::now() - start < kUnreachableAfter;
     if (!may_pass || !spec.topic.empty() || interrupted()) return begun.error();
   }
 }
@@ -100,17 +97,6 @@ Result<std::optional<client::RestoreSpec>> from_backup_of(const Invocation& invo
   if (invocation.values.has("at") || invocation.values.has("archive"))
     return Error{Code::kInvalidArgument, "--at and --archive need --from-backup"};
   return {std::nullopt};
-}
-
-Result<client::StatePlan> plan_of_restore(client::Admin& admin, const client::RestoreSpec& spec) {
-  for (const auto start = SteadyClock::now();
-       SteadyClock::now() - start < kStuckAfter && !interrupted();
-       sleep_or_interrupt(kRestorePoll)) {
-    const auto cluster = admin.describe_cluster();
-    if (cluster.ok() ? cluster->feature_level > 1 : !is_retriable(base_code(cluster.error().code)))
-      break;
-  }
-  return lift(admin.plan_restore(spec));
 }
 
 std::string progress_text(const client::BackupDescription::Restore& restore) {

@@ -21,9 +21,6 @@ Result<client::RestoreSpec> restore_spec_of(const Invocation& invocation,
 /// Nothing without --from-backup.
 Result<std::optional<client::RestoreSpec>> from_backup_of(const Invocation& invocation);
 
-/// It waits a moment for a new cluster to reach its feature level.
-Result<client::StatePlan> plan_of_restore(client::Admin& admin, const client::RestoreSpec& spec);
-
 /// Begins the restore or joins it, and shows its progress until it ends or keeps failing.
 Result<client::BackupDescription::Restore> restore_backup(const Invocation& invocation,
                                                           client::Admin& admin,

@@ -142,7 +142,7 @@ class Bringup {
               cluster->brokers.begin(), cluster->brokers.end(),
               [&](const auto& known) { return known.broker == wanted && known.alive; });
         });
-        if (all && why_features_wait(admin_, *cluster).empty()) return cluster;
+        if (all && why_cluster_waits(admin_, *cluster).empty()) return cluster;
       }
       TRY(still_waiting(brokers.front(), cluster.ok() ? "not yet registered with the controller"
                                                       : cluster.error().text));
