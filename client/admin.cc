@@ -21,18 +21,30 @@ AdminCore::Timeouts timeouts(const ClientConfig& config,
   return {config.request_timeout.count(), connect.count()};
 }
 
+/// Every change but a forced recovery asks this first. Only a client's first one costs a request.
+std::optional<Error> refuse_change(auto& client) {
+  if (client.has_seen_floor_level) return std::nullopt;
+  const auto reached = AdminCore(client.runtime, timeouts(client.config)).require_floor_level();
+  if (!reached.ok()) return reached.error();
+  client.has_seen_floor_level = true;
+  return std::nullopt;
+}
+
 }  // namespace
 
 Admin::Admin(std::shared_ptr<Client::Impl> impl) : impl_(std::move(impl)) {}
 
 Result<TopicDescription> Admin::create_topic(const TopicSpec& spec) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).create_topic(spec);
 }
 Result<TopicDescription> Admin::alter_topic(const TopicChange& change) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).alter_topic(change);
 }
 Result<std::map<TopicPartition, TrimmedLog>> Admin::trim(
     const std::map<TopicPartition, int64_t>& before) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return trim_logs(impl_->runtime, before, false, impl_->config.request_timeout.count());
 }
 Result<std::map<TopicPartition, TrimmedLog>> Admin::plan_trim(
@@ -41,6 +53,7 @@ Result<std::map<TopicPartition, TrimmedLog>> Admin::plan_trim(
 }
 Result<std::map<TopicPartition, int64_t>> Admin::compact(
     const std::vector<TopicPartition>& partitions, milliseconds patience) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return compact_logs(impl_->runtime, partitions, impl_->config.request_timeout.count(),
                       std::min(patience.count(), kLongestMs));
 }
@@ -51,13 +64,16 @@ Result<TransactionDescription> Admin::describe_transaction(const std::string& id
   return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_transaction(id);
 }
 Result<void> Admin::abort_transaction(const std::string& id) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).abort_transaction(id);
 }
 Result<void> Admin::abort_transaction_in(const TopicPartition& where, int64_t producer_id) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .abort_transaction_in(where, producer_id);
 }
 Result<QueueDescription> Admin::create_queue(const QueueSpec& spec) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).create_queue(spec);
 }
 Result<std::vector<QueueDescription>> Admin::list_queues() {
@@ -67,9 +83,11 @@ Result<QueueDescription> Admin::describe_queue(const std::string& name) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_queue(name);
 }
 Result<void> Admin::delete_queue(const std::string& name) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).delete_queue(name);
 }
 Result<QueueDescription> Admin::alter_queue(const QueueChange& change) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).alter_queue(change);
 }
 Result<QueueDescription> Admin::pause_queue(const std::string& name) {
@@ -84,22 +102,28 @@ Result<std::vector<JobDescription>> Admin::list_jobs(const std::string& queue,
 }
 Result<RedriveResult> Admin::redrive_queue(const std::string& name,
                                            const std::vector<JobRange>& jobs) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).redrive_queue(name, jobs);
 }
 Result<void> Admin::forget_expired_jobs(const std::string& queue,
                                         const std::vector<JobRange>& expired) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).forget_expired_jobs(queue, expired);
 }
 Result<uint64_t> Admin::purge_queue(const std::string& name) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).purge_queue(name, false);
 }
 Result<uint64_t> Admin::purge_dead_jobs(const std::string& queue) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).purge_queue(queue, true);
 }
 Result<void> Admin::delete_topic(const std::string& name) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).delete_topic(name);
 }
 Result<void> Admin::undelete_topic(const std::string& name, const std::string& id) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).undelete_topic(name, id);
 }
 Result<std::map<TopicPartition, PartitionLag>> Admin::group_lag(const std::string& name) {
@@ -148,6 +172,7 @@ Result<std::vector<SettingsPlan>> Admin::plan_defaults(const DefaultsChange& cha
   return AdminCore(impl_->runtime, timeouts(impl_->config)).plan_defaults(change);
 }
 Result<void> Admin::alter_defaults(const DefaultsChange& change) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).alter_defaults(change);
 }
 Result<ClusterDescription> Admin::describe_cluster() {
@@ -157,14 +182,17 @@ Result<BrokerDetails> Admin::describe_broker(int32_t broker) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_broker(broker);
 }
 Result<void> Admin::drain_broker(int32_t broker) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .want_broker(broker, wire::Wanted::kDraining);
 }
 Result<void> Admin::undrain_broker(int32_t broker) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .want_broker(broker, wire::Wanted::kActive);
 }
 Result<void> Admin::remove_broker(int32_t broker) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .want_broker(broker, wire::Wanted::kLeaving);
 }
@@ -173,13 +201,16 @@ Result<std::vector<MoveDescription>> Admin::list_moves() {
 }
 Result<void> Admin::move_replica(const std::string& topic, int32_t partition, int32_t from,
                                  int32_t to, bool dry_run) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .move_replica(topic, partition, from, to, dry_run);
 }
 Result<void> Admin::cancel_move(const std::string& topic, int32_t partition) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).cancel_move(topic, partition);
 }
 Result<void> Admin::transfer_leader(const std::string& topic, int32_t partition, int32_t to) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).transfer_leader(topic, partition, to);
 }
 Result<std::vector<StrandedPartition>> Admin::list_stranded() {
@@ -204,14 +235,17 @@ Result<GroupDescription> Admin::describe_group(const std::string& name) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_group(name);
 }
 Result<void> Admin::delete_group(const std::string& name) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).delete_group(name);
 }
 Result<void> Admin::set_offsets(const std::string& group,
                                 const std::map<TopicPartition, int64_t>& offsets) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).set_offsets(group, offsets);
 }
 Result<void> Admin::delete_offsets(const std::string& group,
                                    const std::vector<TopicPartition>& partitions) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).delete_offsets(group, partitions);
 }
 Result<BrokerStatus> Admin::broker_status(const std::string& address,
@@ -232,27 +266,33 @@ Result<Initialization> Admin::initialize_if_needed(const std::vector<std::string
   return client::initialize_if_needed(impl_->runtime, timeouts(impl_->config), addresses);
 }
 Result<void> Admin::set_replication(const std::string& topic, uint32_t replication) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).set_replication(topic, replication);
 }
 Result<BalanceDescription> Admin::describe_balance() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).describe_balance();
 }
 Result<void> Admin::pause_balancing(bool is_paused) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).pause_balancing(is_paused);
 }
 Result<void> Admin::pause_repairs(bool is_paused) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).pause_repairs(is_paused);
 }
 Result<void> Admin::invite_broker(int32_t broker) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).invite_broker(broker);
 }
 Result<void> Admin::set_broker_count(uint32_t count) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).set_broker_count(count);
 }
 
 using LinkAction = wire::LinkRequest::Action;
 
 Result<LinkDescription> Admin::create_link(const LinkSpec& spec, bool dry_run) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .link({.action = spec.reverses ? LinkAction::kReverse : LinkAction::kCreate,
              .name = spec.name,
@@ -275,11 +315,13 @@ Result<LinkDescription> Admin::describe_link(const std::string& name) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).link({.name = name});
 }
 Result<LinkDescription> Admin::verify_link(const std::string& name, uint64_t verification) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .link({.action = LinkAction::kVerify, .name = name, .verification = verification});
 }
 Result<LinkDescription> Admin::promote_link(const std::string& name, const PromotionSpec& spec,
                                             bool dry_run) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .link({.action = LinkAction::kPromote,
              .name = name,
@@ -292,10 +334,12 @@ Result<LinkDescription> Admin::promote_link(const std::string& name, const Promo
              .promoted_groups = spec.groups});
 }
 Result<LinkDescription> Admin::fail_over_link(const std::string& name, bool dry_run) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .link({LinkAction::kFailOver, name, dry_run});
 }
 Result<void> Admin::delete_link(const std::string& name) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   const auto done =
       AdminCore(impl_->runtime, timeouts(impl_->config)).link({LinkAction::kDelete, name});
   return done.ok() ? Result<void>() : done.error();
@@ -308,30 +352,36 @@ Result<BackupDescription> Admin::describe_backups(bool lists_points) {
       .backup({lists_points ? BackupAction::kList : BackupAction::kDescribe});
 }
 Result<BackupDescription> Admin::create_restore_point(uint64_t wanted) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).backup({BackupAction::kCreate, wanted});
 }
 Result<BackupDescription> Admin::begin_restore(const RestoreSpec& spec) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).backup(restore_request(spec));
 }
 Result<StatePlan> Admin::plan_restore(const RestoreSpec& spec) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).plan_restore(spec);
 }
 Result<BackupDescription> Admin::cancel_restore() {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).backup({BackupAction::kCancelRestore});
 }
 Result<std::vector<ArchiveCheck>> Admin::check_archive() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).check_archive();
 }
 Result<BackupDescription> Admin::start_new_archive(const std::string& current) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .backup({.action = BackupAction::kStartArchive, .archive = current});
 }
 Result<BackupDescription> Admin::adopt_archive(const std::string& archive, const std::string& url,
                                                bool dry_run) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .backup({.action = BackupAction::kAdopt, .url = url, .archive = archive, .dry_run = dry_run});
 }
 Result<void> Admin::disown_archive(const std::string& archive, bool dry_run) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   const auto done =
       AdminCore(impl_->runtime, timeouts(impl_->config))
           .backup({.action = BackupAction::kDisown, .archive = archive, .dry_run = dry_run});
@@ -344,27 +394,33 @@ Result<ArchiveRecovery> Admin::recover_from_archive(const std::string& topic, in
 }
 
 Result<void> Admin::create_user(const UserChange& user) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).create_user(user);
 }
 Result<void> Admin::alter_user(const UserChange& change) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).alter_user(change);
 }
 Result<void> Admin::delete_user(const std::string& name) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).delete_user(name);
 }
 Result<UserList> Admin::list_users(const std::string& name) {
   return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).list_users(name);
 }
 Result<void> Admin::create_acls(const std::vector<Acl>& acls) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).create_acls(acls);
 }
 Result<void> Admin::delete_acls(const std::vector<Acl>& acls) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).delete_acls(acls);
 }
 Result<std::vector<Acl>> Admin::list_acls(const std::string& user) {
   return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).list_acls(user);
 }
 Result<void> Admin::set_quota(const Quota& quota) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AccessAdmin(impl_->runtime, impl_->config.request_timeout.count()).set_quota(quota);
 }
 Result<std::vector<Quota>> Admin::list_quotas() {

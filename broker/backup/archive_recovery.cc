@@ -47,9 +47,8 @@ Async<wire::AnswerBody> ArchiveRecovery::serve(wire::BackupRequest request) {
   if (!answer.archive.empty() && is_archived(*topic)) {
     auto advancing = advance({topic->id, static_cast<uint32_t>(request.number)}, request.dry_run);
     const auto state = co_await advancing;
-    // These codes would tell the client that this broker is too old, or that it lacks a right.
-    if (!state.ok() &&
-        (state.error().code == Code::kUnsupported || state.error().code == Code::kDenied))
+    // This code would tell the client that it lacks a right.
+    if (!state.ok() && state.error().code == Code::kDenied)
       co_return Error{Code::kIo, state.error().text};
     CO_ASSIGN(answer.recovery, state);
   }

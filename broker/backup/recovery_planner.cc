@@ -68,7 +68,7 @@ Async<RecoveryPlanner::Plan> RecoveryPlanner::make_plan(bool uses_archive) {
   if (uses_archive) {
     auto finding = find_recovery_point(context_, catalog);
     const Result<SharedPoint> found = co_await finding;
-    // Another code could tell the client that this broker is too old, or that it lacks a right.
+    // Another code could tell the client that the level is too low, or that it lacks a right.
     if (!found.ok()) co_return Error{Code::kIo, found.error().text};
     point = *found;
   }

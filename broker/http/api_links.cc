@@ -12,9 +12,7 @@ void add_progress(Json& object, const wire::LinkedTopic& topic) {
 }
 
 Result<Json> describe_links(ClusterReader& cluster, const std::string& name) {
-  ASSIGN(const Metadata metadata, cluster.brokers());
   Json links = Json::array();
-  if (metadata.feature_level < kLevelLinks) return links;
   ASSIGN(const auto answer, cluster.ask_leader<wire::LinkAnswer>(broker::kCatalogPartition,
                                                                  wire::LinkRequest{.name = name}));
   for (const wire::LinkStatus& link : answer.links) {

@@ -122,7 +122,7 @@ Result<Offset> find_newest(ClusterReader& cluster, const TopicId& topic,
   const wire::CountRecordsRequest request{{{{topic, partition.partition}, end, limit}}};
   const auto tail =
       only_item(cluster.ask_leader<wire::CountRecordsAnswer>(request.items[0].where, request));
-  // An older leader does not know the question.
+  // Without a count, each offset is taken for a record.
   const uint64_t back = tail.ok() && tail->offsets_back > 0 ? tail->offsets_back : limit;
   const Offset from{end.value - std::min(end.value, back)};
   if (back <= limit || tail->records <= limit) return from;

@@ -137,21 +137,10 @@ RecordCounts ClusterReader::count(const std::set<CountFrom>& wanted, bool finds_
   wire::CountRecordsRequest request;
   for (const auto& [where, from] : wanted) request.items.push_back({where, from, 0, finds_ages});
   RecordCounts counts;
-  std::vector<wire::TopicPartition> on_older_brokers;
   auto next = wanted.begin();
   for (const auto& item : ask_leaders<wire::CountRecordsAnswer>(std::move(request), false)) {
     if (!item.error) counts[*next] = item;
-    if (item.error && item.error->code == Code::kUnsupported)
-      on_older_brokers.push_back(item.where);
     ++next;
-  }
-  const PartitionDetails logs = describe(std::move(on_older_brokers));
-  for (const CountFrom& asked : wanted) {
-    const auto log = logs.find(asked.first);
-    if (log == logs.end()) continue;
-    const Offset end = log->second.high_watermark;
-    counts[asked] = {
-        asked.first, {}, end, wire::offsets_between(asked.second, log->second.start, end)};
   }
   return counts;
 }

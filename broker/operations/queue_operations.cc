@@ -67,15 +67,8 @@ Async<QueueItems> change_queue_jobs(const Router& router, std::string name, JobA
 
 Task<QueueItems> ask_queue_leaders(const Router& router, wire::QueueOffsetsRequest request,
                                    RouteLimits limits) {
-  const JobAction action = request.action;
   limits.batch = wire::kMaxQueueItems;
-  auto asking = router.ask_leaders<wire::QueueOffsetsAnswer>(std::move(request), limits);
-  QueueItems items = co_await asking;
-  for (auto& item : items) {
-    if (!item.error && item.action != action)
-      item.error = to_wire_error({Code::kUnsupported, "a broker is too old for this: upgrade it"});
-  }
-  co_return items;
+  return router.ask_leaders<wire::QueueOffsetsAnswer>(std::move(request), limits);
 }
 
 Task<QueueProgress> survey_queue(const Router& router, DescribedQueue queue,

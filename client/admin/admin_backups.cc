@@ -48,14 +48,6 @@ StatePlan public_plan(const wire::BackupAnswer::Plan& planned) {
   return plan;
 }
 
-/// An older broker would drop these requests as malformed.
-Result<void> require_state_image(const wire::MetadataAnswer& metadata) {
-  if (metadata.feature_level >= kLevelStateImage) return {};
-  return public_error(
-      strandlog::Code::kUnsupported,
-      "this needs feature level 19, and the cluster has " + std::to_string(metadata.feature_level));
-}
-
 }  // namespace
 
 wire::BackupRequest restore_request(const RestoreSpec& spec) {
@@ -78,9 +70,6 @@ wire::ArchiveUse to_wire(ArchiveUse archive) {
 }
 
 Result<StatePlan> AdminCore::plan_restore(const RestoreSpec& spec) {
-  const auto known = metadata_at_level(kLevelStateImage);
-  if (!known.ok()) return known.error();
-  if (const auto able = require_state_image(*known); !able.ok()) return able.error();
   wire::BackupRequest request = restore_request(spec);
   request.action = wire::BackupRequest::Action::kPlanRestore;
   const auto answer = body_of<wire::BackupAnswer>(
@@ -89,14 +78,9 @@ Result<StatePlan> AdminCore::plan_restore(const RestoreSpec& spec) {
   return public_plan(answer->plan.value_or(wire::BackupAnswer::Plan{}));
 }
 
-// The broker holds each request for half a second. One without a controller may not know its own
-// feature level.
+// The broker holds each request for half a second.
 Result<StatePlan> AdminCore::plan_recovery(ArchiveUse archive) {
   constexpr int kMaxRequests = 1200;
-  const auto known = metadata({});
-  if (known.ok() && known->catalog_leader != BrokerId{}) {
-    if (const auto able = require_state_image(*known); !able.ok()) return able.error();
-  }
   const wire::BackupRequest request{.action = wire::BackupRequest::Action::kPlanRecovery,
                                     .archive_use = to_wire(archive)};
   for (int sent = 0; sent < kMaxRequests; ++sent) {
@@ -113,7 +97,6 @@ Result<RecoveryProgress> AdminCore::follow_recovery(ArchiveUse archive) {
   if (!known.ok()) return known.error();
   if (known->catalog_leader == BrokerId{})
     return public_error(strandlog::Code::kNoLeader, "the cluster has no controller yet: retry");
-  if (!require_state_image(*known).ok()) return RecoveryProgress{};
   const wire::BackupRequest request{.action = wire::BackupRequest::Action::kFollowRecovery,
                                     .archive_use = to_wire(archive)};
   const auto answer = body_of<wire::BackupAnswer>(

@@ -10,7 +10,7 @@ namespace strandlog::client {
 namespace {
 
 constexpr int64_t kTopicPollMs = 50;
-constexpr int64_t kLevelPollMs = 50, kLevelWaitMs = 10'000;
+constexpr int64_t kLevelPollMs = 50;
 constexpr int kDescribeRounds = 3;
 constexpr uint32_t kPagePartitions = 4096;  // with the largest topic on top, it fits one response
 constexpr int64_t kAgainMs = 500;           // for the others, once one has answered
@@ -176,19 +176,28 @@ Result<wire::MetadataAnswer> AdminCore::metadata(wire::MetadataRequest request) 
   return whole;
 }
 
-Result<wire::MetadataAnswer> AdminCore::metadata_at_level(uint32_t level,
-                                                          const wire::MetadataRequest& request) {
-  // A broker that has not registered yet looks like one of the first version.
-  const auto may_allow = [level](const wire::MetadataAnswer::Broker& broker) {
-    return broker.software == wire::Software{} || broker.software.allowed_level >= level;
+// A cluster that has just started is below the floor for a moment. A broker that has not registered
+// looks like one of the first version.
+Result<void> AdminCore::require_floor_level() {
+  const auto holds_level = [](const wire::MetadataAnswer::Broker& broker) {
+    return broker.alive && broker.software != wire::Software{} &&
+           broker.software.allowed_level < kFloorFeatureLevel;
   };
-  const Time deadline = port_.now().plus_ms(std::min(timeouts_.request_ms, kLevelWaitMs));
-  while (true) {
-    auto known = metadata(request);
-    if (!known.ok() || known->feature_level >= level || port_.now() >= deadline ||
-        !std::ranges::all_of(known->brokers, may_allow))
-      return known;
-    port_.pause(kLevelPollMs);
+  const auto raises_level = [](const wire::MetadataAnswer::Broker& broker) {
+    return broker.alive && broker.software.supported_level > kFloorFeatureLevel;
+  };
+  const Time deadline = port_.now().plus_ms(timeouts_.request_ms);
+  for (;; port_.pause(kLevelPollMs)) {
+    const auto known = metadata({});
+    if (!known.ok()) return known.error();
+    if (known->feature_level >= kFloorFeatureLevel) return {};
+    const bool is_held = std::ranges::any_of(known->brokers, holds_level);
+    if (!is_held && port_.now() < deadline) continue;
+    const std::string text = "the cluster is at feature level " +
+                             std::to_string(known->feature_level) + ", and changes need level 23: ";
+    if (!is_held && (known->brokers.empty() || std::ranges::any_of(known->brokers, raises_level)))
+      return public_error(strandlog::Code::kNoLeader, text + "see `strandlog health`, and retry");
+    return public_error(strandlog::Code::kUnsupported, text + kUpgradeRoutes);
   }
 }
 

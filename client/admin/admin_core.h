@@ -23,6 +23,10 @@ class AdminCore {
   };
   AdminCore(Port& port, Timeouts timeouts) : port_(port), timeouts_(timeouts) {}
 
+  /// For changes: a broker below the floor level may ignore a part of a request. kUnsupported, or
+  /// kNoLeader if the cluster's brokers are about to raise the level.
+  Result<void> require_floor_level();
+
   Result<TopicDescription> create_topic(const TopicSpec& spec);
   Result<TopicDescription> alter_topic(const TopicChange& change);
   Result<void> delete_topic(const std::string& name);
@@ -117,10 +121,6 @@ class AdminCore {
                          std::vector<GroupLag>& lags);
   static GroupDescription described(const wire::GroupState& group, const Topics& topics);
   Result<wire::MetadataAnswer::Topic> await_leaders(const std::string& name);
-  /// A new or just upgraded cluster raises its feature level a moment after it is ready. This waits
-  /// briefly for `level`, unless a broker holds it back. The caller must still check the level.
-  Result<wire::MetadataAnswer> metadata_at_level(uint32_t level,
-                                                 const wire::MetadataRequest& request = {});
   /// A partition with the address of its leader, empty when none is known.
   struct Place {
     wire::TopicPartition where;

@@ -194,11 +194,8 @@ Result<void> AdminCore::commit_offsets(const std::string& group,
                                        bool removes) {
   wire::MetadataRequest all;
   all.all = all.complete = true;  // what it does not name is not there
-  auto known = metadata_at_level(removes ? kLevelKafka : kFirstFeatureLevel, all);
+  auto known = metadata(all);
   if (!known.ok()) return known.error();
-  // An older broker would ignore the flag, and commit the offsets.
-  if (removes && known->feature_level < kLevelKafka)
-    return public_error(strandlog::Code::kUnsupported, "deleting offsets needs feature level 3");
   wire::CommitOffsetsRequest request;
   request.commit.group = group;
   request.commit.removes = removes;

@@ -20,15 +20,7 @@ LinkDescription::Topic describe_linked(const wire::LinkedTopic& topic) {
 
 Result<std::vector<LinkDescription>> AdminCore::links(wire::LinkRequest request) {
   // The long wait is for the source, and not for a cluster that cannot be reached.
-  const auto cluster =
-      metadata_at_level(wire::needs_link_owners(request) ? kLevelLinkOwners : kLevelLinks);
-  if (!cluster.ok()) return cluster.error();
-  if (cluster->feature_level < kLevelLinks)
-    return public_error(strandlog::Code::kUnsupported,
-                        "links need feature level 17: upgrade all brokers");
-  if (wire::needs_link_owners(request) && cluster->feature_level < kLevelLinkOwners)
-    return public_error(strandlog::Code::kUnsupported,
-                        "this option of a link needs feature level 21: upgrade all brokers");
+  if (const auto cluster = metadata({}); !cluster.ok()) return cluster.error();
   using enum wire::LinkRequest::Action;
   const bool asks_source =
       request.action == kCreate || request.action == kReverse || request.action == kPromote;

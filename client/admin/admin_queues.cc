@@ -115,9 +115,6 @@ Result<AdminCore::QueueResults> AdminCore::ask_queue(const FoundQueue& queue,
   std::set<TopicPartition> partitions;
   for (const auto& [where, item] : queue.items) partitions.insert(where);
   if (auto error = rounds.run(std::move(partitions))) return *error;
-  if (std::ranges::any_of(results,
-                          [&](const auto& one) { return one.second.action != request.action; }))
-    return public_error(strandlog::Code::kUnsupported, "a broker is too old for this: upgrade it");
   return results;
 }
 

@@ -37,20 +37,12 @@ void for_each_replica(DescribedTopics& topics, const Visit& visit) {
   }
 }
 
-/// With the catalog. An older leader reports "behind" for one missing entry, which means nothing.
-Result<DescribedTopics> describe_everything(HealthSource& source,
-                                            const ClusterDescription& cluster) {
+/// With the catalog.
+Result<DescribedTopics> describe_everything(HealthSource& source) {
   auto described = source.describe_topics();
   if (!described.ok()) return described;
   DescribedTopics topics = std::move(*described);
   if (auto catalog = source.describe_catalog(); catalog.ok()) topics.push_back(std::move(*catalog));
-  std::set<std::optional<int32_t>> older;
-  for (const auto& broker : cluster.brokers) {
-    if (broker.supported_feature_level < kLevelInSync) older.emplace(broker.broker);
-  }
-  for_each_replica(topics, [&](const auto& partition, auto& replica) {
-    if (replica.state == "behind" && older.contains(partition.leader)) replica.state = "in_sync";
-  });
   return topics;
 }
 
@@ -83,7 +75,7 @@ Result<InDanger> check_stop(HealthSource& source, const HealthFindings& findings
     found = in_danger();
     if (found.partitions.empty() || checks == kCatchUpChecks) return found;
     source.pause(kCatchUpPauseMs);
-    auto again = describe_everything(source, findings.cluster);
+    auto again = describe_everything(source);
     if (!again.ok()) return again.error();
     topics = std::move(*again);
   }
@@ -109,7 +101,7 @@ Result<HealthFindings> survey_health(HealthSource& source, std::optional<int32_t
     findings.unlisted = "listing all topics requires a controller";
     return findings;
   }
-  auto topics = describe_everything(source, findings.cluster);
+  auto topics = describe_everything(source);
   if (!topics.ok()) {
     findings.unlisted = topics.error().text;
     return findings;

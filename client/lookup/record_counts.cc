@@ -1,7 +1,6 @@
 #include "client/lookup/record_counts.h"
 
 #include "client/lookup/leader_rounds.h"
-#include "client/lookup/offset_lookup.h"
 
 namespace strandlog::client {
 namespace {
@@ -39,15 +38,7 @@ Result<void> count_page(Port& port, const CountPage& page, bool finds_ages, int6
     if (taken[where] == counts.size()) continue;
     for (const auto count : counts) count->second.reset();
   }
-  if (failure->code != Code::kUnsupported) return *failure;
-  const auto ends = look_up_ends(port, {partitions.begin(), partitions.end()}, timeout_ms);
-  if (!ends.ok()) return ends.error();
-  for (const auto& [where, log] : *ends) {
-    const Offset start{static_cast<uint64_t>(log.start)}, end{static_cast<uint64_t>(log.end)};
-    for (const auto count : page.at(where))
-      count->second = {{}, {}, end, wire::offsets_between(first_offset_of(count), start, end)};
-  }
-  return {};
+  return *failure;
 }
 
 }  // namespace

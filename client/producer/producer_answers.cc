@@ -170,8 +170,6 @@ void ProducerCore::expire(Time now, Queue& queue) {
     std::string text = "not acknowledged within delivery.timeout.ms = " +
                        std::to_string(config_.delivery_timeout.count()) +
                        router_.explain_leader(queue.where);
-    if (batch.packed.size() > kMostMessageBytes)
-      text += "; brokers before version 0.4 take at most 3 MiB";
     if (!queue.last_error.text.empty()) text += "; last error: " + queue.last_error.text;
     batch.state = State::kRefused;
     batch.error =

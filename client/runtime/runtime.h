@@ -119,6 +119,7 @@ class STRANDLOG_HIDDEN Client::Impl {
   Impl(ClientConfig given, std::unique_ptr<Runtime> on)
       : config(std::move(given)), owned_(std::move(on)), runtime(*owned_) {}
   ClientConfig config;
+  std::atomic<bool> has_seen_floor_level = false;  ///< in its cluster
 
  private:
   std::unique_ptr<Runtime> owned_;

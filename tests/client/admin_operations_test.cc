@@ -205,38 +205,33 @@ TEST(Leaderships, AreHandedOverByTheLeaderOfTheMoment) {
   EXPECT_EQ(one.admin().transfer_leader("t", 0, 3).error().code, Code::kNoLeader);
 }
 
-/// A broker whose cluster reaches the highest feature level after two seconds.
-void rise_later(Operator& one) {
-  one.port.brokers[address_of(1)] = [&one](const wire::RequestBody& body) -> wire::AnswerBody {
-    if (one.port.time > Time{}.plus_ms(2000)) one.metadata.feature_level = kLevelLinkOwners;
-    if (std::holds_alternative<wire::LinkRequest>(body)) return wire::LinkAnswer{};
-    if (std::holds_alternative<wire::BackupRequest>(body)) return wire::BackupAnswer{};
+TEST(FloorLevel, AChangeWaitsUntilANewClusterHasReachedIt) {
+  Operator one;
+  one.broker(1).software = {"new", kSupportedFeatureLevel, kSupportedFeatureLevel};
+  one.port.brokers[address_of(1)] = [&one](const wire::RequestBody&) -> wire::AnswerBody {
+    if (one.port.time > Time{}.plus_ms(1500)) one.metadata.feature_level = kFloorFeatureLevel;
     return one.metadata;
   };
+
+  EXPECT_EQ(one.admin().require_floor_level().error().code, Code::kNoLeader);
+  EXPECT_TRUE(one.admin().require_floor_level().ok());
 }
 
-TEST(FeatureLevel, ACallWaitsUntilANewClusterHasReachedIt) {
-  Operator linking, restoring;
-  linking.broker(1).software = {"0.5.0", kLevelLinkOwners, kLevelLinkOwners};
-  rise_later(linking);
-  rise_later(restoring);
-
-  EXPECT_TRUE(AdminCore(linking.port, {5000, 5000}).links({}).ok());
-  EXPECT_TRUE(AdminCore(restoring.port, {5000, 5000}).plan_restore({}).ok());
-}
-
-TEST(FeatureLevel, ABrokerThatHoldsItBackEndsACallAtOnce) {
+TEST(FloorLevel, ACappedBrokerEndsAChangeAtOnce) {
   Operator one;
-  one.broker(2).software = {"0.5.0", kLevelLinkOwners, kLevelLinks - 1};
+  one.broker(2).software = {"0.5.0", kFloorFeatureLevel, 17};
 
-  EXPECT_EQ(one.admin().links({}).error().code, Code::kUnsupported);
+  const Error error = one.admin().require_floor_level().error();
+
+  EXPECT_EQ(error.code, Code::kUnsupported);
+  EXPECT_TRUE(error.text.ends_with(kUpgradeRoutes));
   EXPECT_EQ(one.port.time, Time{1});
 }
 
-TEST(FeatureLevel, ACallToTheFirstVersionWaitsNoLongerThanItsTimeout) {
+TEST(FloorLevel, AChangeOfTheFirstVersionWaitsNoLongerThanItsTimeout) {
   Operator one;
 
-  EXPECT_EQ(one.admin().links({}).error().code, Code::kUnsupported);
+  EXPECT_EQ(one.admin().require_floor_level().error().code, Code::kUnsupported);
   EXPECT_LT(one.port.time, Time{}.plus_ms(1100));
 }
 

@@ -186,7 +186,7 @@ struct QueueOffsetsAnswer {
     std::optional<WireError> error = {};
     Offset start = {};  ///< all records below it are finished
     QueueCounts counts = {};
-    /// As requested, unless the leader is too old to know it.
+    /// As requested. Version 0.5.0 checks it.
     QueueOffsetsRequest::Action action = QueueOffsetsRequest::Action::kNone;
     uint64_t changed = 0;  ///< jobs that were revived or purged
     /// With kRevive: dead jobs whose records are deleted. They may have dead letters.
@@ -198,7 +198,7 @@ struct QueueOffsetsAnswer {
     uint32_t ordered_partitions = 0;
     /// "TOPIC-ID/SUBSCRIPTION" of the subscriptions whose state a restore has brought here.
     std::vector<std::string> former_ids = {};
-    Offset former_end = {};  ///< that state covers the deleted records below it
+    Offset former_end = {};      ///< that state covers the deleted records below it
     std::string delivery = {};   ///< the whole state, as in a log entry, but without locks
     uint64_t copied_by = 0;      ///< the link that has brought the state here
     bool is_taken_over = false;  ///< a worker or an operator has changed it since

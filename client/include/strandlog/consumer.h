@@ -77,7 +77,7 @@ struct Position {
   /// leader's clock that counts, which never goes back along a log, not Record::timestamp_ms.
   static Position at_time(int64_t ms_since_1970) { return {Kind::kTime, ms_since_1970}; }
   /// The first record whose own Record::timestamp_ms is at least that time, as in Kafka; the log's
-  /// end if there is none. Brokers of version 0.1.0 respond with an error.
+  /// end if there is none.
   static Position at_record_time(int64_t ms_since_1970) {
     return {Kind::kRecordTime, ms_since_1970};
   }

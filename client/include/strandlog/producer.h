@@ -17,14 +17,7 @@ enum class Acks : uint8_t {
   kLeader = 1,  ///< durable on the leader
   kAll = 2,     ///< durable on a majority of the replicas
 };
-// The attribute lets a switch omit the later additions without a warning, except with GCC 12.
-enum class Compression : uint8_t {
-  kNone = 0,
-  kGzip [[maybe_unused]] = 1,
-  kSnappy [[maybe_unused]] = 2,
-  kLz4 = 3,
-  kZstd = 4
-};
+enum class Compression : uint8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, kZstd = 4 };
 
 /// Names and meanings as Kafka's producer has them; defaults differ where stated.
 struct ProducerConfig {

@@ -75,11 +75,8 @@ OptionTable initialization_options() {
   return with_from_backup_options(std::move(options));
 }
 
-// During an upgrade, the cluster may not have the feature level yet. It has no removal to invite
-// then.
-Result<void> record_broker_count(const Invocation& invocation, client::Admin& admin,
-                                 const client::ClusterDescription& cluster) {
-  if (!invocation.values.has("broker-count") || cluster.feature_level < kLevelRepairs) return {};
+Result<void> record_broker_count(const Invocation& invocation, client::Admin& admin) {
+  if (!invocation.values.has("broker-count")) return {};
   const auto count = static_cast<uint32_t>(invocation.values.integer("broker-count"));
   return lift(admin.set_broker_count(count));
 }
@@ -103,7 +100,7 @@ Result<Exit> found(Invocation& invocation) {
     if (!initialized.ok()) return explained(invocation, initialized.error());
     result = std::move(*initialized);
   }
-  TRY(record_broker_count(invocation, admin, result.cluster));
+  TRY(record_broker_count(invocation, admin));
   if (backup) TRY(restore_backup(invocation, admin, *backup));
   const client::ClusterDescription& cluster = result.cluster;
   Json document = cluster_json(cluster);

@@ -11,7 +11,7 @@ namespace {
 Result<Exit> list_defaults(Invocation& invocation) {
   ASSIGN(auto client, invocation.connect());
   auto defaults = lift(client.admin().describe_defaults());
-  if (!defaults.ok()) return explained_for_settings(invocation, defaults.error());
+  if (!defaults.ok()) return explained(invocation, defaults.error());
   if (!invocation.values.flag("all"))
     std::erase_if(*defaults,
                   [](const auto& one) { return !one.has_effect && one.origin == "default"; });
@@ -49,10 +49,10 @@ Result<Exit> change_defaults(const Invocation& invocation, const client::Default
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
   const auto plans = lift(admin.plan_defaults(change));
-  if (!plans.ok()) return explained_for_settings(invocation, plans.error());
+  if (!plans.ok()) return explained(invocation, plans.error());
   if (!is_dry_run) {
     if (const auto done = lift(admin.alter_defaults(change)); !done.ok())
-      return explained_for_settings(invocation, done.error());
+      return explained(invocation, done.error());
   }
   invocation.print(defaults_report(*plans, is_dry_run));
   if (!is_dry_run) return Exit::kDone;

@@ -42,10 +42,7 @@ Result<Exit> list_connections(Invocation& invocation) {
                                           : Error{Code::kUnreachable, "it is unreachable"};
     if (!connections.ok()) {
       if (connections.error().code == Code::kDenied) return connections.error();
-      print_error(connections.error().code == Code::kUnsupported
-                      ? Error{Code::kUnsupported, "this needs version 0.5 or later"}
-                      : connections.error(),
-                  "broker " + std::to_string(broker.broker) + ": ");
+      print_error(connections.error(), "broker " + std::to_string(broker.broker) + ": ");
       exit = Exit::kPartial;
       continue;
     }

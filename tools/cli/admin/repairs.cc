@@ -74,8 +74,7 @@ Result<Report> repairs_report(client::Admin& admin) {
   }
   if (!repairs.empty()) report.table = table.text();
   if (state == "paused") report.table += "automatic repairs are paused: strandlog restore resume\n";
-  if (state == "disabled")
-    report.table += "automatic repairs are off: they need repair.enable and feature level 20\n";
+  if (state == "disabled") report.table += "automatic repairs are off: they need repair.enable\n";
   return report;
 }
 

@@ -120,10 +120,4 @@ std::string loss_text(const client::ExpectedLoss& loss, const std::string& inden
   return text;
 }
 
-Error explained_for_settings(const Invocation& invocation, Error error) {
-  if (error.code == Code::kUnsupported)
-    error.text += "\n  this needs brokers of version 0.5 or later";
-  return explained(invocation, error);
-}
-
 }  // namespace strandlog::tools

@@ -30,7 +30,4 @@ std::string changes_text(const client::SettingsPlan& plan, const std::string& in
 /// One line for each kind of loss. Nothing if there is none.
 std::string loss_text(const client::ExpectedLoss& loss, const std::string& indent = {});
 
-/// Adds what to do if a broker does not know the request.
-Error explained_for_settings(const Invocation& invocation, Error error);
-
 }  // namespace strandlog::tools

@@ -130,7 +130,7 @@ Result<client::TopicDescription> alter(const Invocation& invocation, client::Adm
 Result<client::SettingsPlan> plan_change(const Invocation& invocation, client::Admin& admin,
                                          const client::TopicChange& change) {
   auto plans = lift(admin.plan_topic_changes({change}));
-  if (!plans.ok()) return explained_for_settings(invocation, plans.error());
+  if (!plans.ok()) return explained(invocation, plans.error());
   client::SettingsPlan& plan = plans->front();
   if (!plan.refusal) return std::move(plan);
   if (plan.refusal->code == client::Code::kNotFound)
@@ -275,13 +275,13 @@ Result<Exit> describe_topic(Invocation& invocation) {
     TRY(find_topic(invocation, admin, name));
   if (!topic.ok()) return explained(invocation, topic.error());
   Report report = topic_report(*topic);
-  // An older broker cannot tell, and a user may lack the permission.
+  // A user may lack the permission.
   if (auto settings = admin.describe_settings(name); settings.ok()) {
     report.document["effective_settings"] = settings_json(*settings);
     if (!invocation.values.flag("all-settings")) std::erase_if(*settings, is_rarely_needed);
     report.table += "\n" + settings_table(*settings);
   } else if (invocation.values.flag("all-settings")) {
-    return explained_for_settings(invocation, lifted(settings.error()));
+    return explained(invocation, lifted(settings.error()));
   }
   invocation.print(report);
   return Exit::kDone;

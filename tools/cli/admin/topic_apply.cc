@@ -22,11 +22,9 @@ Result<void> use_usual_spellings(client::Admin& admin,
     same.push_back({topic.name, topic.settings});
     settings.push_back(&topic.settings);
   }
-  const auto plans = lift(admin.plan_topic_changes(same));
-  if (!plans.ok()) return plans.error().code == Code::kUnsupported ? Result<void>() : plans.error();
-  for (size_t i = 0; i < plans->size(); ++i) {
-    for (const auto& [before, after] : (*plans)[i].changes)
-      (*settings[i])[after.name] = after.value;
+  ASSIGN(const auto plans, lift(admin.plan_topic_changes(same)));
+  for (size_t i = 0; i < plans.size(); ++i) {
+    for (const auto& [before, after] : plans[i].changes) (*settings[i])[after.name] = after.value;
   }
   return {};
 }
@@ -55,13 +53,6 @@ Result<Exit> export_topics(Invocation& invocation) {
                                          {"replicas", one.replication},
                                          {"settings", std::move(settings)}});
     report.names.push_back(one.name);
-  }
-  if (!topics.empty() && invocation.values.has("key-file")) {
-    const auto probe = client.admin().describe_settings(topics.front().name);
-    if (!probe.ok() && probe.error().code == client::Code::kUnsupported)
-      print_warning(
-          "brokers before version 0.5 silently leave out the settings of topics on which this user "
-          "has no describe-configs permission");
   }
   report.table = topic_file_text(topics);
   invocation.print(report);
@@ -109,7 +100,7 @@ Result<Exit> apply_topics(Invocation& invocation) {
   if (acts && checks) return Error{Code::kInvalidArgument, "--check cannot be used with --yes"};
   const std::string& name = invocation.positionals[0];
   const auto in_file = [&](const Error& error) {
-    if (!error.text.starts_with("line ")) return explained_for_settings(invocation, error);
+    if (!error.text.starts_with("line ")) return explained(invocation, error);
     return Error{error.code, name + ", " + error.text + "\n  nothing changed"};
   };
   ASSIGN(const std::string text,

@@ -27,8 +27,6 @@ Result<ArchivedRecords::Progress> ArchivedRecords::take(
   if (const auto found = finished_.find(where); found != finished_.end()) return found->second;
   const auto recovery = ask(partition, false);
   if (!recovery.ok()) {
-    // The broker is too old for the request, and end_of() has warned of that.
-    if (recovery.error().code == Code::kUnsupported) return finished_[where];
     if (recovery.error().code == Code::kDenied) return recovery.error();
 
     // Each retry reads again, which must not pass for progress.

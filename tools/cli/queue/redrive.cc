@@ -49,13 +49,6 @@ Result<Redriven> redrive_all(const Invocation& invocation, client::Client& clien
   LetterCopier copier(invocation, client, std::move(queue));
   Result<void> copied = topic.empty() ? Result<void>() : copier.open(topic);
   auto revived = lift(client.admin().redrive_queue(name));
-  // Below feature level 15, only the letters know the dead jobs.
-  if (!revived.ok() && revived.error().code == Code::kUnsupported) {
-    if (topic.empty())
-      return Error{Code::kNotFound,
-                   "the queue has no dead-letter topic, and " + revived.error().text};
-    revived = client::RedriveResult{};
-  }
   if (!revived.ok()) return revived.error();
   if (copied.ok() && !topic.empty()) copied = copier.run(revived->expired);
   const LetterCopier::Outcome& letters = copier.outcome();
