@@ -17,7 +17,7 @@ struct HealthFacts {
   struct Status {
     std::string state;
     std::map<std::string, uint64_t> counters;
-    std::vector<Condition> conditions = {};  ///< versions up to 0.3.0 report none
+    std::vector<Condition> conditions = {};
   };
   struct Broker {
     int32_t id = 0;

@@ -68,7 +68,7 @@ struct CompactedPrefix {
   /// The last of the parts that follow part `first` in the log as well as by offset, within
   /// `max_bytes`. One read can bring them.
   const Part& last_in_order(size_t first, uint64_t max_bytes) const;
-  /// It has the encoding of format 7. Any other list needs kLevelCompactionSteps.
+  /// It has the encoding of format 7. Any other list has that of format 8.
   bool fits_format_7() const;
 
   std::vector<uint8_t> encode() const;

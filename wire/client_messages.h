@@ -503,7 +503,7 @@ struct CountRecordsAnswer {
     /// With `finds_age`: since the first record was appended, at least 1. 0: none, or not known.
     uint64_t age_ms = 0;
     uint64_t deleted = 0;      ///< with `finds_age`: the offsets between `from` and the log start
-    bool has_deleted = false;  ///< false from an older broker, and if a gap may be among them
+    bool has_deleted = false;  ///< false if a gap may be among them
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

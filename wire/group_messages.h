@@ -293,7 +293,7 @@ struct DescribeGroupsRequest {
   std::vector<std::string> names;  ///< none: all that are there, without their offsets
   /// Only inside a broker, never encoded: the response has these offsets and nothing else.
   std::optional<std::vector<TopicPartition>> only_offsets = {};
-  bool omits_members = false;  ///< and owners; a consumer needs neither. Older brokers ignore it
+  bool omits_members = false;  ///< and owners; a consumer needs neither
   bool operator==(const DescribeGroupsRequest&) const = default;
 };
 struct DescribeGroupsAnswer {

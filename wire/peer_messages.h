@@ -69,7 +69,7 @@ struct LeaderNotice {
   Term term;
   Uid leader;  ///< 0: stepped down, nobody known
   BrokerId broker;
-  std::vector<Uid> out_of_sync = {};  ///< see raft::Group; versions up to 0.3.0 send none
+  std::vector<Uid> out_of_sync = {};  ///< see raft::Group
   bool operator==(const LeaderNotice&) const = default;
 };
 
@@ -219,7 +219,7 @@ struct PeerMessage {
   bool crowded = false;                 ///< with `faulty`: it has no room for more replicas
   /// With `faulty`: bytes that fit its `disk.budget`; none: all do. 0 arrives as 1.
   std::optional<uint64_t> longest_log = {};
-  std::optional<SpaceReport> space = {};          ///< with `faulty`; older versions send none
+  std::optional<SpaceReport> space = {};          ///< with `faulty`
   uint32_t supported_level = kFirstFeatureLevel;  ///< by the sender
   WallClocks clocks = {};
   CatalogReport catalog = {};
@@ -227,15 +227,15 @@ struct PeerMessage {
   /// one that the receiver forwarded. Empty: none.
   std::string request = {};
   std::string response = {};
-  bool reads_packed_frames = false;  ///< the sender does
+  bool reads_packed_frames = false;  ///< always true; version 0.5.0 packs only if it is
   bool has_packed_frames = false;
-  std::optional<LinkReport> links = {};  ///< with `faulty`; versions up to 0.3.0 send none
+  std::optional<LinkReport> links = {};  ///< with `faulty`
   /// Not 0: the receiver passes `request` on to this broker. Only for a receiver that sends
   /// `links`.
   BrokerId request_for = {};
   /// Whom the sender is calling, if its catalog expects that broker. From feature level 20.
   BrokerId to_broker = {};
-  std::optional<DiskReport> disk = {};  ///< with `faulty`; versions up to 0.4.0 send none
+  std::optional<DiskReport> disk = {};  ///< with `faulty`
   /// With `faulty`: the sender knew the receiver's process before and after these fell silent.
   std::vector<StoreId> outlived = {};
   std::vector<SurvivorReport> survivors = {};

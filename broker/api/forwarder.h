@@ -12,8 +12,7 @@
 namespace strandlog::broker {
 
 /// Kafka clients send topic changes to any broker, but only the controller can make them. The other
-/// broker passes the request through its own Dispatcher, for the same principal. Needs feature
-/// level 3.
+/// broker passes the request through its own Dispatcher, for the same principal.
 class Forwarder : private Responder {
  public:
   static constexpr size_t kMaxWaiting = 10'000;

@@ -262,13 +262,4 @@ Result<void> check_combination(const SettingMap& settings) {
                "min.compaction.lag.ms cannot be greater than max.compaction.lag.ms"};
 }
 
-void drop_unstorable(uint32_t feature_level, size_t replicas, SettingMap& settings) {
-  if (feature_level >= kLevelKafkaDefaults) return;
-  if (setting_of(settings, kMinInSyncReplicas) <= static_cast<int64_t>(replicas / 2 + 1))
-    settings.erase(kMinInSyncReplicas);
-  std::erase_if(settings, [is_local = !is_tiered(settings)](const auto& one) {
-    return !find_topic_config(one.first)->has_effect || (is_local && is_tier_config(one.first));
-  });
-}
-
 }  // namespace strandlog::broker

@@ -65,7 +65,5 @@ Result<void> add_topic_config(const std::string& name, const std::string& value,
                               SettingMap& settings);
 /// Kafka's rules between the configs of one topic.
 Result<void> check_combination(const SettingMap& settings);
-/// Below kLevelKafkaDefaults, a config that changes nothing is accepted and not stored.
-void drop_unstorable(uint32_t feature_level, size_t replicas, SettingMap& settings);
 
 }  // namespace strandlog::broker

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/catalog/feature_level.h"
-
 namespace strandlog::broker {
 namespace {
 
@@ -36,7 +34,6 @@ uint64_t bytes_held_for(const std::vector<Bytes>& frames,
 }  // namespace
 
 Result<void> TransactionGate::check_room(const std::string& id) const {
-  TRY(require_feature_level(catalog_, kLevelTransactions, "a transaction"));
   if (id.size() > wire::kMaxTransactionalId)
     return Error{Code::kInvalidArgument, "a transactional ID must have 1 to 255 bytes"};
   if (held_bytes_ < config_.max_deferred_bytes / 2) return {};

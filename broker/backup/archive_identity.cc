@@ -42,8 +42,7 @@ Error archive_not_found(const store::Archive& archive, const ArchiveOwners& owne
 bool ArchiveIdentity::is_enforced() const {
   if (is_mutant(Mutant::kArchiveTrustsAnyLocation)) return false;
   const std::string& url = context_.config.archive.url;
-  return !url.empty() && context_.catalog.feature_level() >= kLevelArchiveIdentity &&
-         !url.starts_with("discard://");
+  return !url.empty() && !url.starts_with("discard://");
 }
 
 Result<void> ArchiveIdentity::vouch() const {

@@ -23,7 +23,6 @@ Async<ArchiveOwners> list_owners(BackupContext& context, store::Archive archive,
 Error archive_not_found(const store::Archive& archive, const ArchiveOwners& owners);
 
 /// An empty or foreign location lacks the identity object. A stale copy lacks the newest claim.
-/// Below feature level 16, every location passes.
 class ArchiveIdentity {
  public:
   explicit ArchiveIdentity(BackupContext& context) : context_(context) {}

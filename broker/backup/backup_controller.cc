@@ -2,7 +2,6 @@
 
 #include "broker/backup/adoption.h"
 #include "broker/backup/archive_claim.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/common/counters.h"
 
 namespace strandlog::broker {
@@ -62,8 +61,7 @@ void BackupController::schedule_points() {
   if (is_requested) points_until_sweep_ = 0;
   is_checking_ = is_requested || row.point == 0;
   // The first failures give an election its time.
-  const bool allows_old = context_.catalog.feature_level() >= kLevelArchiveIdentity &&
-                          (failures_ >= kQuietFailures || !row.old.empty());
+  const bool allows_old = failures_ >= kQuietFailures || !row.old.empty();
   writing_.emplace(writer_.emplace(context_, PointWriter::Options{is_checking_, allows_old}).run());
 }
 
@@ -182,7 +180,6 @@ Async<> BackupController::change_restore(wire::BackupRequest request) {
 
 Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
   using enum wire::BackupRequest::Action;
-  CO_TRY(require_feature_level(context_.catalog, kLevelBackups, "a backup"));
   if (request.action == kFollowRecovery) {
     AWAIT_ASSIGN(wire::AnswerBody followed, recovery_.follow(request.archive_use));
     co_return followed;
@@ -192,8 +189,6 @@ Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
     co_return Error{Code::kBusy, "a forced recovery of the catalog is still running: retry"};
   const store::Archive archive = context_.archive();
   const bool changes_archives = request.action == kStartArchive || request.action == kAdopt;
-  if (changes_archives || request.skips_jump || request.restores_offsets)
-    CO_TRY(require_feature_level(context_.catalog, kLevelArchiveIdentity, "this request"));
   const bool uses_own =
       changes_archives || request.action == kList || request.action == kCreate ||
       ((request.action == kRestore || request.action == kPlanRestore) && request.url.empty());

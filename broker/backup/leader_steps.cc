@@ -222,10 +222,8 @@ Async<> LeaderSteps::take_ends(Items& items) {
       return Error{Code::kExpired, "its log was trimmed meanwhile"};
     point.start = log.start.index;
     point.start_offset = log.start.offset;
-    if (context_.catalog.feature_level() >= kLevelArchiveIdentity) {
-      point.start_term = log.start.term;
-      point.start_chain = log.start.chain;
-    }
+    point.start_term = log.start.term;
+    point.start_chain = log.start.chain;
     point.deleted_below = context_.replicas.log_start(replica);
     point.commit = {*term, replica.commit};
     point.end = replica.high_watermark;

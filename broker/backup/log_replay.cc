@@ -3,7 +3,6 @@
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "base/mutant.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/task_group.h"
 #include "broker/queue/delivery_state.h"
@@ -224,9 +223,6 @@ Async<> LogReplay::restore_queues() {
   for (auto& [queue, state] : states) {
     const auto subscription = find_subscription(context_.catalog, queue, replica_.spec.topic);
     if (!subscription) continue;
-    if (state.is_extended)
-      CO_TRY(
-          require_feature_level(context_.catalog, state.feature_level(), "this backup's queues"));
     state.release_locks();
     state.origin = {};  // a restore drops links
     snapshot.push_back(state.whole(queue, subscription->id));

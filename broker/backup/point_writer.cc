@@ -56,16 +56,13 @@ Async<> PointWriter::check_objects() {
 
 Async<> PointWriter::publish(store::PointName name) {
   ArchiveRow row = context_.row();
-  if (context_.catalog.feature_level() >= kLevelArchiveIdentity) {
-    const int64_t before_ms =
-        row.steady_ms == 0 ? std::max<int64_t>(row.point_ms, 1) : row.steady_ms;
-    const int64_t elapsed_ms =
-        row.point == 0 ? 0 : (context_.turn.now.us - context_.point_seen_at.us) / 1000;
-    point_.steady_ms = row.steady_ms = before_ms + elapsed_ms;
-    const uint64_t first_pack = first_pack_of(point_, name.number);
-    point_.first_pack = std::min(point_.first_pack, first_pack);
-    row.first_pack = std::max(row.first_pack, first_pack);
-  }
+  const int64_t before_ms = row.steady_ms == 0 ? std::max<int64_t>(row.point_ms, 1) : row.steady_ms;
+  const int64_t elapsed_ms =
+      row.point == 0 ? 0 : (context_.turn.now.us - context_.point_seen_at.us) / 1000;
+  point_.steady_ms = row.steady_ms = before_ms + elapsed_ms;
+  const uint64_t first_pack = first_pack_of(point_, name.number);
+  point_.first_pack = std::min(point_.first_pack, first_pack);
+  row.first_pack = std::max(row.first_pack, first_pack);
   const std::vector<Bytes> body(1, point_.encode());
   if (total_bytes(body) > store::kMaxObjectBytes)
     co_return Error{Code::kTooLarge,
@@ -102,13 +99,10 @@ Result<void> PointWriter::outline(const std::optional<BackupContext::TimedPoint>
 
   const CatalogTopic* groups = catalog.topic_named(wire::kGroupsTopic);
   point_ = point_of(catalog, context_.config);
-  if (catalog.feature_level() >= kLevelStateImage) {
-    const Replica* own = context_.replicas.find(catalog.partition(kCatalogPartition)->group);
-    if (own == nullptr) return Error{Code::kNoLeader, "the controller has changed"};
-    point_.catalog = {own->spec.group,
-                      {term_in(*own->stored, catalog.applied()), catalog.applied()}};
-    point_.group_logs.resize(groups ? groups->partitions.size() : 0);
-  }
+  const Replica* own = context_.replicas.find(catalog.partition(kCatalogPartition)->group);
+  if (own == nullptr) return Error{Code::kNoLeader, "the controller has changed"};
+  point_.catalog = {own->spec.group, {term_in(*own->stored, catalog.applied()), catalog.applied()}};
+  point_.group_logs.resize(groups ? groups->partitions.size() : 0);
   for (store::TopicPoint& topic : point_.topics) {
     using enum store::TopicPoint::State;
     for (uint32_t i = 0; topic.state != kHidden && i < topic.partitions.size(); ++i) {
@@ -151,7 +145,6 @@ Async<> PointWriter::find_leaderless() {
 // The objects from before a topic's exclusion then expire with its records. A partition that does
 // not respond keeps all of them.
 Async<> PointWriter::add_starts_of_excluded_topics() {
-  if (context_.catalog.feature_level() < kLevelArchiveIdentity) co_return {};
   Items items;
   std::vector<Index*> starts;
   for (store::TopicPoint& topic : point_.topics) {
@@ -240,8 +233,6 @@ Async<> PointWriter::await_uploads(std::string url) {
     });
     partitions_to_upload_ = waiting.size();
     if (waiting.empty()) co_return {};
-    if (context_.identity.is_enforced() && context_.row().url.empty())
-      co_return Error{Code::kStale, "the feature level has risen meanwhile"};
     AWAIT_ASSIGN(waiting, context_.ask_leaders(
                               {Step::kUpload, attempt_, url, catalog_index, std::move(waiting)}));
     for (const wire::BackupItem& item : waiting) {

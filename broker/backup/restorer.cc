@@ -3,7 +3,6 @@
 #include "base/quantity_text.h"
 #include "broker/backup/archive_claim.h"
 #include "broker/backup/archive_pins.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/space/room.h"
 #include "broker/state/state_kinds.h"
@@ -101,11 +100,6 @@ Async<BackupContext::TimedPoint> load_checked_point(BackupContext& context, std:
   BackupContext::TimedPoint chosen;
   CO_ASSIGN(chosen.name, store::choose_point(names, request.at_ms));
   AWAIT_ASSIGN(chosen.point, context.load(chosen.name));
-  // Any controller must be able to continue the restore.
-  if (chosen.point.steady_ms != 0)
-    CO_TRY(require_feature_level(context.catalog,
-                                 chosen.point.catalog ? kLevelStateImage : kLevelArchiveIdentity,
-                                 "this restore point"));
   CO_TRY(check_restore(context.catalog, request, chosen.point));
   CO_TRY(check_room(context, request.topic, chosen.point));
   co_return chosen;
@@ -276,7 +270,6 @@ Async<> Restorer::pin_remote_logs(store::PointName name) {
     for (const store::PartitionPoint& partition : topic.partitions)
       std::ranges::move(partition.remote.needed(), std::back_inserter(ranges));
     if (ranges.empty()) continue;
-    CO_TRY(require_feature_level(context_.catalog, kLevelTiering, "a tiered topic"));
     if (ArchiveRow::of(context_.catalog).id.empty()) AWAIT_TRY(start_archive(context_));
     const CatalogTopic* target = target_of(topic);
     if (target == nullptr) co_return Error{Code::kStale, "a topic was deleted"};

@@ -15,8 +15,8 @@ std::optional<Result<void>> Uploader::cover_by_pack(const Replica& replica, Log&
                                                     store::PartitionPoint& point) {
   const ArchiveRow& row = context_.row();
   if (!log.tail.empty() && log.tail.slices().front().pack.claim < row.first_pack) log.tail = {};
-  if (context_.catalog.feature_level() < kLevelArchiveIdentity || log.position->gap_end ||
-      log.wanted > log.position->last.index || log.tail.is_old(row.claim, replica.spec.group))
+  if (log.position->gap_end || log.wanted > log.position->last.index ||
+      log.tail.is_old(row.claim, replica.spec.group))
     return std::nullopt;
   if (const Position reached = *log.reached();
       point.is_covered_by(reached.last.index, reached.end)) {

@@ -79,7 +79,7 @@ struct CatalogTopic {
   std::vector<CatalogPartition> partitions;
   int64_t created_ms = 0;
   Index deletion = {};      ///< not 0: this entry has deleted it, and it is not purged yet
-  uint64_t epoch_base = 0;  ///< 0 if it took its name below kLevelEpochBases; see LeaderEpochs
+  uint64_t epoch_base = 0;  ///< 0 if it took its name below level 18; see LeaderEpochs
   /// The cluster was too small for these when it created or restored the topic. 0: it has them.
   uint32_t wanted_replicas = 0;
   std::vector<wire::FormerSubscription> former = {};
@@ -238,7 +238,7 @@ class Catalog {
   /// The first uid never handed out.
   Uid next_uid() const { return next_uid_; }
   uint64_t next_creation() const { return next_creation_; }
-  /// Above the leader epochs of all topics that were deleted from kLevelEpochBases on.
+  /// Above the leader epochs of all topics that were deleted from feature level 18 on.
   uint64_t next_epoch_base() const { return next_epoch_base_; }
   /// Since the beginning, or forget_changes().
   const CatalogChanges& changes() const { return changes_; }

@@ -45,9 +45,7 @@ inline std::vector<wire::Reassignment> plan_groups_shrink(const Catalog& catalog
 inline std::vector<wire::Reassignment> plan_groups_growth(const Catalog& catalog, int64_t wall_ms) {
   std::vector<wire::Reassignment> items;
   const CatalogTopic* topic = catalog.topic_named(wire::kGroupsTopic);
-  if (topic == nullptr || catalog.feature_level() < kLevelBalancing ||
-      !can_replicate_internal_logs(catalog))
-    return items;
+  if (topic == nullptr || !can_replicate_internal_logs(catalog)) return items;
   for (uint32_t number = 0; number < topic->partitions.size(); ++number) {
     const CatalogPartition& partition = topic->partitions[number];
     if (partition.copies < kInternalReplicas && partition.assigned.empty() &&

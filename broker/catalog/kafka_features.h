@@ -13,15 +13,12 @@ struct KafkaFeature {
   int16_t max_level;  ///< that this broker supports
 };
 
-/// A producer uses transaction version 2 with all brokers as soon as one has named it.
 inline std::vector<KafkaFeature> kafka_features(const Catalog& catalog) {
-  const uint32_t level = catalog.feature_level();
-  std::vector<KafkaFeature> features = {
-      {"group.version", 1, 1},
-      {"strandlog.feature.level", static_cast<int16_t>(level), kSupportedFeatureLevel}};
-  if (level >= kLevelTransactionEpochs) features.push_back({"transaction.version", 2, 2});
-  if (level >= kLevelQueues) features.push_back({"share.version", 2, 2});
-  return features;
+  const auto level = static_cast<int16_t>(catalog.feature_level());
+  return {{"group.version", 1, 1},
+          {"strandlog.feature.level", level, kSupportedFeatureLevel},
+          {"transaction.version", 2, 2},
+          {"share.version", 2, 2}};
 }
 
 }  // namespace strandlog::broker

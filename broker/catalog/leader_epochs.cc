@@ -17,30 +17,16 @@ uint64_t epoch_base_at(int64_t time_ms) {
   return static_cast<uint64_t>(std::clamp<int64_t>(time_ms / 1000 - kStartOf2026, 0, kHighest));
 }
 
-// At kLevelLinks, a broker of 0.4.0 may lead next. It adds the creation time in Metadata, but sends
-// batches with bare terms. So a batch has no epoch there, unless its client would take that for a
-// fall.
-LeaderEpochs::LeaderEpochs(const Catalog& catalog, const TopicId& topic, bool is_for_old_client) {
-  const CatalogTopic* stored = catalog.stored_topic(topic);
-  if (stored == nullptr) return;
-  if (catalog.feature_level() >= kLevelLinks)
+// A topic that took its name below feature level 18 has no stored base.
+LeaderEpochs::LeaderEpochs(const Catalog& catalog, const TopicId& topic) {
+  if (const CatalogTopic* stored = catalog.stored_topic(topic))
     base_ = stored->epoch_base != 0 ? stored->epoch_base : epoch_base_at(stored->created_ms);
-  if (catalog.feature_level() != kLevelLinks) {
-    batch_base_ = base_;
-  } else if (is_for_old_client) {
-    batch_base_ = 0;
-  }
 }
 
 int32_t LeaderEpochs::of(Term term) const { return leader_epoch(base_, term); }
 
-int32_t LeaderEpochs::of_batch(Term term) const {
-  return batch_base_ ? leader_epoch(*batch_base_, term) : kNone;
-}
-
 uint64_t epoch_base_after(const Catalog& catalog, const Leaders& leaders,
                           const CatalogTopic& topic) {
-  if (catalog.feature_level() < kLevelEpochBases) return 0;
   Term highest;
   for (const CatalogPartition& partition : topic.partitions)
     highest = std::max(highest, leaders.term_of(partition.group));
@@ -48,10 +34,9 @@ uint64_t epoch_base_after(const Catalog& catalog, const Leaders& leaders,
 }
 
 // The clock and the deleted topics stand in for deletions that have recorded nothing: those below
-// the feature level, those that a forced recovery has lost, and those of another cluster.
+// feature level 18, those that a forced recovery has lost, and those of another cluster.
 uint64_t epoch_base_for(const Catalog& catalog, const Leaders& leaders, const std::string& name,
                         int64_t now_ms) {
-  if (catalog.feature_level() < kLevelEpochBases) return 0;
   uint64_t base = std::max(catalog.next_epoch_base(), epoch_base_at(now_ms) + kUnheardTerms);
   for (const auto& [id, topic] : catalog.deleted_topics()) {
     if (topic.name == name) base = std::max(base, epoch_base_after(catalog, leaders, topic));

@@ -12,18 +12,14 @@ class LeaderEpochs {
  public:
   static constexpr int32_t kNone = -1;
 
-  /// Of the catalog's own partition, and of a topic that is gone, the base is 0. For an old client,
-  /// kNone is lower than any epoch.
-  LeaderEpochs(const Catalog& catalog, const TopicId& topic, bool is_for_old_client = false);
+  /// Of the catalog's own partition, and of a topic that is gone, the base is 0.
+  LeaderEpochs(const Catalog& catalog, const TopicId& topic);
 
   int32_t of(Term term) const;
-  /// The same for a batch, except where a broker of an earlier release could send a lower one.
-  int32_t of_batch(Term term) const;
   uint64_t base() const { return base_; }
 
  private:
   uint64_t base_ = 0;
-  std::optional<uint64_t> batch_base_;
 };
 
 /// For elections that the controller has not heard of when it plans a command.
@@ -31,7 +27,7 @@ constexpr uint64_t kUnheardTerms = 100;
 /// The base that the clock alone gives.
 uint64_t epoch_base_at(int64_t time_ms);
 
-// For the controller's commands. Both give 0 below kLevelEpochBases.
+// For the controller's commands.
 /// A base above every epoch that clients can see of the topic until it is deleted.
 uint64_t epoch_base_after(const Catalog& catalog, const Leaders& leaders,
                           const CatalogTopic& topic);

@@ -90,10 +90,6 @@ const LinkRow* copying_link_of(const Catalog& catalog, const CatalogTopic& topic
 bool is_link_target(const Catalog& catalog, const CatalogTopic* topic, const LinkRow& link);
 /// By name, or with its link. Such a group or queue no longer follows that link's source.
 bool is_group_promoted(const Catalog& catalog, const LinkRow& link, const std::string& group);
-/// Below this level, a link stores only the first three members of its LinkProgress.
-inline bool stores_link_owners(const Catalog& catalog) {
-  return catalog.feature_level() >= kLevelLinkOwners;
-}
 /// Of all topics that the link has not released, in the order of their names.
 std::vector<wire::TopicPartition> linked_partitions(const Catalog& catalog, const LinkRow& link);
 

@@ -76,8 +76,7 @@ void GroupChanges::advance(Replica& replica, const CatalogPartition& partition) 
     if (!votes &&
         purpose_of_copy(catalog_, health_, {replica.spec.topic, replica.spec.partition}, move.from,
                         move.to.broker) &&
-        reservation_of(catalog_, health_, move.to.broker, move.to.uid, false) !=
-            Reservation::kGranted)
+        reservation_of(health_, move.to.broker, move.to.uid, false) != Reservation::kGranted)
       return;
     if (!votes && !has(now.learners, move.to.uid)) {
       return change(replica, now.voters, {member_of(move.to)});

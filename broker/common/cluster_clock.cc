@@ -17,12 +17,8 @@ bool is_plausible(int64_t wall_ms) { return wall_ms > 0 && wall_ms < kLatestPlau
 }  // namespace
 
 void ClusterClock::observe(const wire::PeerMessage& message, Time now) {
-  if (peers_.size() + without_clock_.size() >= kMaxClocks && !peers_.contains(message.from)) return;
-  if (!is_plausible(message.clocks.own_ms)) {
-    without_clock_[message.from] = now;
-    return;
-  }
-  without_clock_.erase(message.from);
+  if (peers_.size() >= kMaxClocks && !peers_.contains(message.from)) return;
+  if (!is_plausible(message.clocks.own_ms)) return;
   // The sender read its clock between `heard_at` and now. A delayed message says too little.
   if (message.heard_at > now || message.heard_at < now.plus_ms(-max_skew_ms_)) return;
   const int64_t read_at_ms = (message.heard_at.us + now.us) / 2000;
@@ -38,10 +34,8 @@ void ClusterClock::update(Time now, int64_t own_wall_ms, size_t other_brokers) {
   own_offset_ = own_wall_ms - now_ms_;
   const Time expired = now.plus_ms(-kClockExpiresMs);
   std::erase_if(peers_, [&](const auto& peer) { return peer.second.heard < expired; });
-  std::erase_if(without_clock_, [&](const auto& peer) { return peer.second < expired; });
   if (other_brokers == 0) peers_.clear();
   decide(other_brokers == 0);
-  is_only_clock_ = peers_.empty() && other_brokers <= without_clock_.size();
   if (is_agreed_ || peers_.empty()) disputed_since_.reset();
   if (!is_agreed_ && !peers_.empty() && !disputed_since_) disputed_since_ = now_ms_;
   if (!started_at_) started_at_ = now_ms_;

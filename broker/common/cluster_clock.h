@@ -32,7 +32,7 @@ class ClusterClock {
   /// While unconfirmed, the latest known clock: a late append time never deletes a record early.
   int64_t wall_ms() const { return now_ms_ + offset_; }
   /// Nothing may be deleted for its age while this is false.
-  bool is_confirmed() const { return is_agreed_ || is_only_clock_; }
+  bool is_confirmed() const { return is_agreed_; }
   /// The time is unconfirmed, but may be confirmed in a moment: the broker has just started, or two
   /// clocks have just begun to disagree. Records should wait, because an append time is final.
   bool is_worth_waiting_for() const;
@@ -56,14 +56,11 @@ class ClusterClock {
 
   const int64_t max_skew_ms_;
   std::map<BrokerId, PeerClock> peers_;
-  std::map<BrokerId, Time> without_clock_;  ///< brokers of version 0.1.0, and when they were heard
   int64_t now_ms_ = 0;
   int64_t own_offset_ = 0;
   int64_t offset_ = 0;
   int64_t skew_ms_ = 0;
   bool is_agreed_ = false;
-  /// All peers run version 0.1.0. The own clock is used, but is no evidence for a later peer.
-  bool is_only_clock_ = false;
   std::optional<int64_t> started_at_, disputed_since_;  ///< values of now_ms_
   std::vector<int64_t> offsets_;                        ///< scratch
 };

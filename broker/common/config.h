@@ -74,11 +74,8 @@ struct GroupLimits {
   uint64_t max_topics = 30'000;             ///< of one member
   uint64_t max_metadata_bytes = 32u << 20;  ///< of all members of a classic group
 
-  /// Older brokers cannot store a member with more than this many topics.
+  /// A member with more topics spans several rows.
   static constexpr uint64_t kTopicsPerRow = 1000;
-  uint64_t max_topics_at(uint32_t feature_level) const {
-    return feature_level >= kLevelLargeGroups ? max_topics : std::min(max_topics, kTopicsPerRow);
-  }
 };
 
 struct TransactionConfig {

@@ -25,7 +25,6 @@ struct DynamicConfig {
   int64_t min = 0;
   int64_t max = INT32_MAX;
   std::string_view fallback = {};
-  uint32_t level = kFirstFeatureLevel;  ///< if it is newer than the others of its kind
 
   constexpr bool is_for_queues() const {
     return name.starts_with("share.") || name.starts_with("errors.");
@@ -55,22 +54,22 @@ inline constexpr auto kRows = std::to_array<DynamicConfig>({
     {kGroup, kGroupSessionMs, kInt, 45'000, 60'000, "45000"},
     {kGroup, wire::kDeadLetterCopies, kBoolean, 0, 0, "false"},
     {kGroup, wire::kDeadLetterTopic, kString},
-    {kGroup, wire::kQueueAssignsAll, kBoolean, 0, 0, "false", kLevelSafeQueues},
+    {kGroup, wire::kQueueAssignsAll, kBoolean, 0, 0, "false"},
     {kGroup, "share.assignment.interval.ms", kInt, 0, 15'000, "1000"},
     {kGroup, wire::kQueueReset, kString, 0, 0, "latest"},
-    {kGroup, wire::kQueueCountsFailures, kBoolean, 0, 0, "false", kLevelSafeQueues},
+    {kGroup, wire::kQueueCountsFailures, kBoolean, 0, 0, "false"},
     {kGroup, wire::kQueueDeliveryLimit, kInt, 1, 1000, "5"},
-    {kGroup, wire::kQueueFixesTopics, kBoolean, 0, 0, "false", kLevelSafeQueues},
+    {kGroup, wire::kQueueFixesTopics, kBoolean, 0, 0, "false"},
     {kGroup, wire::kQueueHeartbeatMs, kInt, 1000, 15'000, "1000"},
     {kGroup, wire::kQueueIsolation, kString, 0, 0, "read_uncommitted"},
     {kGroup, wire::kQueueKeyOrder, kBoolean, 0, 0, "false"},
-    {kGroup, wire::kQueueAcceptsLate, kBoolean, 0, 0, "false", kLevelSafeQueues},
-    {kGroup, wire::kQueueHandsOverLocks, kBoolean, 0, 0, "false", kLevelSafeQueues},
+    {kGroup, wire::kQueueAcceptsLate, kBoolean, 0, 0, "false"},
+    {kGroup, wire::kQueueHandsOverLocks, kBoolean, 0, 0, "false"},
     {kGroup, wire::kQueueMaxLocks, kInt, 1, 20'000, "2000"},
-    {kGroup, wire::kQueuePaused, kBoolean, 0, 0, "false", kLevelSafeQueues},
+    {kGroup, wire::kQueuePaused, kBoolean, 0, 0, "false"},
     {kGroup, wire::kQueueLockMs, kInt, 1000, 43'200'000, "30000"},
     {kGroup, wire::kQueueRenews, kBoolean, 0, 0, "true"},
-    {kGroup, wire::kQueueHoldsRetention, kBoolean, 0, 0, "false", kLevelSafeQueues},
+    {kGroup, wire::kQueueHoldsRetention, kBoolean, 0, 0, "false"},
     {kGroup, wire::kQueueRetryDelays, kList, 0, 604'800'000},
     {kGroup, wire::kQueueSessionMs, kInt, 45'000, 60'000, "45000"},
     {kClient, kConsumerByteRate, kLong, 1, INT64_MAX},

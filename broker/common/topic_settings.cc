@@ -151,31 +151,6 @@ CleanupPolicy cleanup_policy_of(const SettingMap& settings) {
   return policy;
 }
 
-std::pair<uint32_t, std::string> highest_level_of(const SettingMap& settings) {
-  std::pair<uint32_t, std::string> highest = {kFirstFeatureLevel, ""};
-  const auto needs = [&](uint32_t level, const std::string& what) {
-    if (level > highest.first) highest = {level, what};
-  };
-  if (max_message_bytes_of(settings) > kMostMessageBytes)
-    needs(kLevelKafka, "max.message.bytes above 3 MiB");
-  if (is_tiered(settings)) needs(kLevelTiering, "remote.storage.enable=true");
-  if (is_compacted(settings)) needs(kLevelCompaction, "cleanup.policy=compact");
-  if (const CleanupPolicy policy = cleanup_policy_of(settings); !policy.compacts && !policy.deletes)
-    needs(kLevelKafkaDefaults, "an empty cleanup.policy");
-  const auto had_range = [&](const std::string& name, int64_t min, int64_t max) {
-    if (const auto number = setting_of(settings, name); number && (*number < min || *number > max))
-      needs(kLevelKafkaDefaults, name + "=" + std::to_string(*number));
-  };
-  had_range(kMaxMessageBytes, 1024, kLargeBatchBytes);
-  had_range(kRetentionBytes, -1, kMaxRetention);
-  had_range(kRetentionMs, -1, kMaxRetention);
-  had_range("segment.bytes", 0, 1 << 30);
-  for (const auto& [name, value] : settings) {
-    if (const TopicConfig* config = find_topic_config(name)) needs(config->level, name);
-  }
-  return highest;
-}
-
 bool uses_log_append_time(const SettingMap& settings) {
   const auto found = settings.find(kTimestampType);
   return found != settings.end() && found->second == "LogAppendTime";
@@ -194,11 +169,6 @@ RecordRule record_rule_of(const SettingMap& settings, int64_t now_ms, bool is_ka
   if (!after && is_kafka) after = kDefaultAfterMs;
   if (after) rule.latest_ms = now_ms + std::min(*after, INT64_MAX - now_ms);
   return rule;
-}
-
-uint32_t max_batch_bytes_at(uint32_t level) {
-  if (level < kLevelKafka) return kMostMessageBytes;
-  return level < kLevelLargeBatches ? kLargeBatchBytes : kMaxBatchBytes;
 }
 
 std::optional<uint32_t> max_message_bytes_of(const SettingMap& settings) {

@@ -15,10 +15,8 @@ namespace strandlog::broker {
 
 using SettingMap = std::map<std::string, std::string>;
 
-/// A larger batch needs kLevelLargeBatches, and a message of its own between brokers.
+/// A larger batch needs a message of its own between brokers.
 constexpr uint32_t kLargeBatchBytes = 12u << 20;
-/// What every broker can replicate and read at this feature level.
-uint32_t max_batch_bytes_at(uint32_t level);
 
 constexpr const char* kRetentionBytes = "retention.bytes";
 constexpr const char* kRetentionMs = "retention.ms";
@@ -46,8 +44,6 @@ struct CleanupPolicy {
 CleanupPolicy cleanup_policy_of(const SettingMap& settings);
 /// Cheaper than the whole policy.
 bool is_compacted(const SettingMap& settings);
-/// The feature level from which every broker honors these settings, and the one that needs it.
-std::pair<uint32_t, std::string> highest_level_of(const SettingMap& settings);
 
 /// Kafka's names, numbers and meanings; kInvalidArgument names what there is and what fits.
 /// segment.bytes counts only below the broker's.

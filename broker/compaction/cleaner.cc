@@ -48,7 +48,7 @@ Cleaner::Cleaner(std::shared_ptr<KeyScan> keys, StepInput input)
       builder_({}, part_bytes_for(*keys_), INT64_MAX, keys_->input().max_part_bytes) {
   const PassInput& pass = keys_->input();
   const bool skips_data = keys_->floor() > input_.start.offset;
-  if (!pass.has_steps || (skips_data && keys_->floor() >= pass.end)) {
+  if (skips_data && keys_->floor() >= pass.end) {
     scan_from_ = pass.last;
   } else if (skips_data) {
     scan_from_ = keys_->floor();
@@ -155,7 +155,7 @@ void Cleaner::choose_parts() {
   const auto& parts = input_.prefix->parts;
   const auto is_replaced = [&](size_t i) {
     if (i == parts.size()) return new_start_.offset > input_.start.offset;
-    return i >= first_kept_ && (!pass.has_steps || parts[i].index <= new_start_.index);
+    return i >= first_kept_ && parts[i].index <= new_start_.index;
   };
   for (size_t i = first_kept_; i < parts.size(); ++i) {
     const bool joins = parts[i].index <= pass.last &&

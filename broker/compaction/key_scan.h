@@ -27,8 +27,6 @@ struct PassInput {
   Offset stable_end = {};
   /// `last` and `end` are those of the prefix's unfinished pass.
   bool continues = false;
-  /// False below kLevelCompactionSteps: one step rewrites every part, and moves no dirty record.
-  bool has_steps = true;
   /// The pass reaches at least this entry, even if the records before it are too young to compact.
   Index min_last;
   std::vector<store::TransactionTable::Transaction> aborted;

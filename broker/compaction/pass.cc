@@ -33,21 +33,19 @@ std::unique_ptr<CompactionPass> CompactionPass::begin(const CompactionContext& c
                   .last = stable.last,
                   .end = stable.end,
                   .stable_end = stable.end,
-                  .has_steps = context.catalog.feature_level() >= kLevelCompactionSteps ||
-                               (log.prefix && !log.prefix->fits_format_7()),
                   .min_last = log.start.index,
                   .aborted = log.producers.transactions().aborted_in(log.start.offset, stable.end),
                   .rule = rule,
                   .now_ms = context.turn.wall_ms,
                   .config = context.config.cleaner,
                   .max_unpacked_bytes = context.config.max_unpacked_bytes,
-                  .max_part_bytes = max_batch_bytes_at(context.catalog.feature_level())};
+                  .max_part_bytes = kMaxBatchBytes};
   if (continues && log.prefix && log.prefix->pass &&
       log.prefix->pass->last >= first_possible_start(log)) {
     input.continues = true;
     input.last = input.min_last = log.prefix->pass->last;
     input.end = log.prefix->pass->target;
-  } else if (input.has_steps) {
+  } else {
     input.min_last = std::max(input.min_last, std::min(first_possible_start(log), stable.last));
     for (size_t i = 0; log.prefix && i < log.prefix->parts.size(); ++i)
       input.min_last = std::max(input.min_last, log.prefix->parts[i].index);
@@ -142,8 +140,6 @@ Result<void> CompactionPass::check_plan(const Replica& replica) const {
   for (Cleaner::Part& part : parts) part.index = index = index.plus(kMaxIndexGap);
   const store::SharedPrefix prefix = cleaner_->new_prefix(parts, context_.turn.wall_ms);
   if (!prefix) return {};
-  if (!keys_->input().has_steps && !prefix->fits_format_7())
-    return Error{Code::kTooLarge, "its live records are too many for the cluster's feature level"};
   if (prefix->parts.size() > store::CompactedPrefix::kMaxParts ||
       prefix->encode().size() > kLargeBatchBytes)
     return Error{Code::kTooLarge, "its live records exceed about 3 TB: use more partitions"};

@@ -69,7 +69,7 @@ void StepGate::claim(const Replica& replica, uint64_t bytes) {
 Result<StepGate::Verdict> StepGate::judge(const wire::SpaceClaim& claim,
                                           uint64_t step_bytes) const {
   const Reservation reservation =
-      reservation_of(context_.catalog, context_.health, claim.broker, claim.replica, true);
+      reservation_of(context_.health, claim.broker, claim.replica, true);
   if (reservation == Reservation::kPending) return Verdict::kWait;
   const wire::SpaceReport* space = context_.health.space(claim.broker);
   if (space == nullptr) return Verdict::kGo;

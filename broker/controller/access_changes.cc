@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/version.h"
-#include "broker/catalog/feature_level.h"
 
 namespace strandlog::broker {
 namespace {
@@ -88,12 +87,6 @@ Result<void> check_access_change(const AccessTables& tables, const security::Key
   return check_table_room(
       tables.acls().size(), change.added_acls,
       [&](const auto& one) { return !tables.acls().contains(one); }, kMaxAcls, "ACLs");
-}
-
-Result<void> check_level_for_user(const Catalog& catalog, const std::string& user) {
-  if (user.empty() || user == security::kWildcard || security::check_user_name(user).ok())
-    return {};
-  return require_feature_level(catalog, kLevelExternalNames, "a user name with these characters");
 }
 
 }  // namespace strandlog::broker

@@ -15,7 +15,4 @@ constexpr size_t kMaxAcls = 20'000;
 Result<void> check_access_change(const AccessTables& tables, const security::KeyFile& keys,
                                  const wire::ChangeAccess& change);
 
-/// For the user of a new ACL or quota.
-Result<void> check_level_for_user(const Catalog& catalog, const std::string& user);
-
 }  // namespace strandlog::broker

@@ -7,7 +7,6 @@
 
 #include "base/mutant.h"
 #include "base/quantity_text.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/cluster/size_reporter.h"
 #include "broker/controller/reassignment.h"
 
@@ -31,9 +30,7 @@ constexpr int64_t kMaxDelaysForTopics = 20;
 }  // namespace
 
 std::string Balancer::why_disabled() const {
-  if (!config_.balance.is_enabled) return "balance.enable is false on the controller";
-  const auto allowed = require_feature_level(catalog_, kLevelBalancing, "balancing");
-  return allowed.ok() ? "" : allowed.error().text;
+  return config_.balance.is_enabled ? "" : "balance.enable is false on the controller";
 }
 
 void Balancer::tick() {

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "broker/catalog/feature_level.h"
 #include "broker/catalog/internal_replicas.h"
 #include "broker/controller/access_changes.h"
 #include "broker/controller/catalog_losses.h"
@@ -225,24 +224,19 @@ OperatorRequests::Planned OperatorRequests::plan_for(
                                      held_until_ms()}};
 }
 
-int64_t OperatorRequests::held_until_ms() const {
-  return catalog_.feature_level() < kLevelBalancing ? 0 : turn_.wall_ms + config_.balance.hold_ms;
-}
+int64_t OperatorRequests::held_until_ms() const { return turn_.wall_ms + config_.balance.hold_ms; }
 
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::ReassignRequest& request) const {
-  TRY(require_feature_level(catalog_, kLevelBalancing, "reassigning replicas"));
   TRY(check_reassignments(catalog_, request.items));
   return {wire::catalog::Reassign{request.items, held_until_ms()}};
 }
 
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::BalanceRequest& request) const {
-  TRY(require_feature_level(catalog_, kLevelBalancing, "balancing"));
   return {wire::catalog::PauseBalancing{request.action == wire::BalanceRequest::Action::kPause}};
 }
 
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::RepairRequest& request) const {
   using Action = wire::RepairRequest::Action;
-  TRY(require_feature_level(catalog_, kLevelRepairs, "this command"));
   if (request.action == Action::kInvite) return plan_invitation(BrokerId{request.number});
   if (request.action != Action::kSetBrokerCount)
     return {wire::catalog::PauseRepairs{request.action == Action::kPause}};
@@ -268,7 +262,6 @@ OperatorRequests::Planned OperatorRequests::plan_invitation(BrokerId broker) con
 
 OperatorRequests::Planned OperatorRequests::plan_for(
     const wire::SetLogStartRequest& request) const {
-  TRY(require_feature_level(catalog_, kLevelKafka, "deleting records"));
   wire::catalog::SetLogStart command;
   for (const wire::LogStartOffset& item : request.items) {
     const CatalogPartition* partition = catalog_.partition(item.where);
@@ -280,23 +273,17 @@ OperatorRequests::Planned OperatorRequests::plan_for(
 
 OperatorRequests::Planned OperatorRequests::plan_for(
     const wire::AlterAccessRequest& request) const {
-  TRY(require_feature_level(catalog_, kLevelSecurity, "changing users, ACLs or quotas"));
   TRY(check_access_change(catalog_.access(), *config_.security.keys, request.change));
-  for (const auto& acl : request.change.added_acls) TRY(check_level_for_user(catalog_, acl.user));
-  for (const auto& quota : request.change.quotas) TRY(check_level_for_user(catalog_, quota.user));
   if (request.change == wire::ChangeAccess{}) return {std::nullopt};
   return {request.change};
 }
 
-// Below the feature level there is nothing to delete.
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::ChangeConfigs& request) const {
   TRY(check_config_change(catalog_, request));
-  if (catalog_.feature_level() < kLevelKafkaDefaults) return {std::nullopt};
   return {request};
 }
 
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::RestoreState& request) const {
-  TRY(require_feature_level(catalog_, kLevelStateImage, "restoring this state"));
   return {request};
 }
 
@@ -304,7 +291,7 @@ OperatorRequests::Planned OperatorRequests::plan_for(const wire::CancelMoveReque
   const CatalogPartition* partition = catalog_.partition(request.where);
   if (!partition) return not_there(catalog_, request.where);
   // Otherwise the reassignment or the balancer would start the same move again.
-  if (request.where != kCatalogPartition && catalog_.feature_level() >= kLevelBalancing &&
+  if (request.where != kCatalogPartition &&
       (partition->is_relocating() || partition->is_reassigning())) {
     return {wire::catalog::Reassign{{{request.where, wire::Reassignment::Action::kCancel}},
                                     held_until_ms()}};

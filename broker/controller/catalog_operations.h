@@ -62,7 +62,7 @@ class OperatorRequests {
   Planned plan_for(const wire::AlterAccessRequest& request) const;
   Planned plan_for(const wire::ChangeConfigs& request) const;
   Planned plan_for(const wire::RestoreState& request) const;
-  /// For a manual change now; 0 below the feature level of balancing.
+  /// For a manual change now.
   int64_t held_until_ms() const;
   Result<void> may_leave(BrokerId broker) const;
 

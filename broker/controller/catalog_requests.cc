@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "broker/catalog/backup_rows.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/catalog/internal_replicas.h"
 #include "broker/catalog/leader_epochs.h"
 #include "broker/catalog/link_rows.h"
@@ -72,12 +71,6 @@ Result<void> check_change_of_copy(const Catalog& catalog, const Principal& princ
   return Error{Code::kConflict, own.error().text};
 }
 
-// An older broker would ignore these settings while it leads.
-Result<void> check_level_of(const SettingMap& settings, const Catalog& catalog) {
-  const auto [level, setting] = highest_level_of(settings);
-  return setting.empty() ? Result<void>() : require_feature_level(catalog, level, setting);
-}
-
 Result<void> check_to_keep(const Catalog& catalog, const wire::ReplicaAssignments& assignments,
                            uint32_t partitions) {
   if (assignments.empty()) return {};
@@ -106,7 +99,7 @@ Result<void> check_topic_change(const Catalog& catalog, const CatalogTopic* topi
     TRY(check_changeable(topic->name));
     TRY(check_change_of_copy(catalog, {}, {topic->name, set, unset}));
   }
-  return check_level_of(set, catalog);
+  return {};
 }
 
 void TopicRequests::handle(const ReplyTo& to, const wire::CreateTopicRequest& request,
@@ -190,12 +183,9 @@ void TopicRequests::next_topic_change() {
 }
 
 Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicRequest& request) {
-  TRY(check_level_of(request.settings, catalog_));
   if (!request.settings.contains(kRestoreId))
     TRY(check_tier_change({}, catalog_.configs().with_defaults(request.settings, config_.id),
                           config_));
-  if (request.name.starts_with("__") && !is_internal_topic(request.name))
-    TRY(require_feature_level(catalog_, kLevelKafkaDefaults, "a topic name that begins with __"));
   if (catalog_.topic_named(request.name)) {
     return Error{Code::kConflict, "topic \"" + request.name + "\" already exists"};
   }
@@ -212,8 +202,7 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicReques
   command.epoch_base = epoch_base_for(catalog_, leaders_, request.name, turn_.wall_ms);
   if (request.assignments.empty()) {
     ASSIGN(command.partitions, planner_.plan_partitions(request.partitions, copies, at_first));
-    if (!is_told && copies < kDefaultReplicas && !is_internal_topic(request.name) &&
-        catalog_.feature_level() >= kLevelRepairs)
+    if (!is_told && copies < kDefaultReplicas && !is_internal_topic(request.name))
       command.wanted_replicas = kDefaultReplicas;
   } else {
     TRY(check_new_assignments(catalog_, request.assignments, request.partitions,
@@ -225,7 +214,6 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicReques
 
 // What is so already is committed all the same: it may be asked for again because no answer came.
 Result<wire::catalog::Command> TopicRequests::plan(const wire::AlterTopicRequest& request) {
-  TRY(check_level_of(request.set, catalog_));
   const CatalogTopic* topic = catalog_.topic_named(request.name);
   if (!topic) return no_topic(request.name);
   SettingMap changed = request.set;
@@ -274,7 +262,7 @@ void TopicRequests::remove(const ReplyTo& to, const std::string& name, Time dead
   if (const auto allowed = check_deletable(config_, *topic); !allowed.ok())
     return to.fail(allowed.error().code, allowed.error().text);
   if (!deletions_.contains(topic->id)) {
-    const bool is_kept = config_.delete_grace_ms > 0 && catalog_.feature_level() >= kLevelUndelete;
+    const bool is_kept = config_.delete_grace_ms > 0;
     const uint64_t base = epoch_base_after(catalog_, leaders_, *topic);
     auto proposed = is_kept ? writer_.propose(wire::catalog::ChangeDeletion{
                                   .topic = topic->id, .next_epoch_base = base})

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/broker_settings.h"
 #include "broker/common/dynamic_config_table.h"
@@ -25,7 +24,6 @@ Result<void> check_entity(const Catalog& catalog, const wire::ChangeConfigs& cha
   if (!user.empty() && kind != EntityKind::kUserClient)
     return Error{Code::kInvalidArgument, "only the quota of a client ID can name a user"};
   if (!user.empty()) TRY(security::check_external_name(user));
-  TRY(check_level_for_user(catalog, user));
   if (kind != EntityKind::kBroker || name.empty() || change.set.empty()) return {};
   const bool exists = std::ranges::any_of(catalog.brokers(), [&](const auto& broker) {
     return DynamicConfigs::of_broker(broker.first) == change.entity;
@@ -62,7 +60,6 @@ Result<void> check_queue_change(const Catalog& catalog, const wire::ChangeConfig
   };
   const bool is_registry = change.entity.kind == EntityKind::kQueue;
   if (!is_registry && std::ranges::none_of(change.set, is_for_queues)) return {};
-  TRY(require_feature_level(catalog, kLevelQueues, "a queue"));
   if (is_registry) return check_subscriptions(catalog, change);
   const auto target = change.set.find(wire::kDeadLetterTopic);
   if (target != change.set.end() &&
@@ -84,10 +81,8 @@ Result<void> check_decodes(const wire::ChangeConfigs& change) {
 
 Result<void> check_config_change(const Catalog& catalog, const wire::ChangeConfigs& change) {
   TRY(check_decodes(change));
-  if (change.entity.kind == EntityKind::kBackup)
-    return require_feature_level(catalog, kLevelBackups, "a backup");
-  if (change.entity.kind == EntityKind::kLink)
-    return require_feature_level(catalog, kLevelLinks, "a link");
+  if (change.entity.kind == EntityKind::kBackup || change.entity.kind == EntityKind::kLink)
+    return {};
   const auto is_long = [](const std::string& name) { return name.size() > kMaxEntityName; };
   if (change.set.size() + change.unset.size() > kMaxChangedConfigs ||
       std::ranges::any_of(change.unset, is_long) ||
@@ -100,17 +95,13 @@ Result<void> check_config_change(const Catalog& catalog, const wire::ChangeConfi
     TRY(check_config(change.entity.kind, name, value));
   }
   TRY(check_queue_change(catalog, change));
-  for (const auto& [name, value] : change.set) {
-    if (const DynamicConfig* row = find_dynamic_config(change.entity.kind, name))
-      TRY(require_feature_level(catalog, row->level, name));
-  }
   if (change.set.empty()) return {};
   const DynamicConfigs::Rows& rows = catalog.configs().rows();
   if (rows.size() >= kMaxConfigEntities && !rows.contains(change.entity)) {
     return Error{Code::kTooLarge,
                  "at most 10000 brokers, groups and client IDs can have configs or quotas"};
   }
-  return require_feature_level(catalog, kLevelKafkaDefaults, "a dynamic config or a client quota");
+  return {};
 }
 
 }  // namespace strandlog::broker

@@ -7,8 +7,8 @@ namespace strandlog::broker {
 
 constexpr size_t kMaxConfigEntities = 10'000;
 
-/// kUnsupported: a broker config that cannot be changed this way, or a feature level that is too
-/// low. kInvalidArgument: a bad name or value. kNotFound: no such broker. kTooLarge: a full table.
+/// kUnsupported: a broker config that cannot be changed this way.
+/// kInvalidArgument: a bad name or value. kNotFound: no such broker. kTooLarge: a full table.
 Result<void> check_config_change(const Catalog& catalog, const wire::ChangeConfigs& change);
 
 }  // namespace strandlog::broker

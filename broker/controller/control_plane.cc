@@ -103,8 +103,7 @@ void ControlPlane::send_reports() {
   const std::vector<wire::SurvivorReport> survivors = survivors_.tick(turn_.now);
   const wire::LeaderNotice* notice = leader();
   if (!notice) return;
-  if (catalog_.feature_level() >= kLevelBalancing)
-    sizes_.tick(turn_.now, catalog_.shared_version(), context_.router);
+  sizes_.tick(turn_.now, catalog_.shared_version(), context_.router);
   if (notice->broker == self_.address.broker) {
     for (const auto& one : members) on_members(one);
     for (const auto& one : survivors) on_survivor(one);
@@ -209,7 +208,7 @@ void ControlPlane::report_sizes(const ReplyTo& to, const wire::ReportSizesReques
 }
 
 void ControlPlane::hold(const wire::TopicPartition& where) {
-  if (where == kCatalogPartition || catalog_.feature_level() < kLevelBalancing) return;
+  if (where == kCatalogPartition) return;
   (void)context_.router
       .send_to_leader(kCatalogPartition, {{}, wire::ReassignRequest{{{where}}}}, {})
       .ok();

@@ -63,9 +63,7 @@ class ControlPlane : private CatalogFollower::Observer {
   bool lets_resume(BrokerId broker, const StoreId& store);
   const StoreClaims& claims() const { return claims_; }
   /// Without regard to a pause.
-  bool are_repairs_enabled() const {
-    return context_.config.repairs_enabled && catalog_.feature_level() >= kLevelRepairs;
-  }
+  bool are_repairs_enabled() const { return context_.config.repairs_enabled; }
 
   // ---- clients; any other broker than the controller responds with kNotLeader or kNoLeader
   template <class Request>

@@ -11,7 +11,6 @@ constexpr int64_t kLongestCopyBackoffMs = 300'000;
 constexpr int64_t kStillWaitingMs = 3000;
 }  // namespace
 
-// Below the feature level of balancing, only a refusal tells the controller a size.
 uint64_t CopyAdmission::bytes_of(const wire::TopicPartition& where, BrokerId to) const {
   const auto refused = backoffs_.find({where, to});
   if (refused != backoffs_.end() && turn_.now < refused->second.until) return refused->second.bytes;
@@ -36,7 +35,7 @@ bool CopyAdmission::take_refusal(const wire::TopicPartition& where) {
   const auto& [to, from, is_cancelled] = *catalog_.partition(where)->move;
   const wire::SpaceReport* space = health_.space(to.broker);
   if (is_cancelled || space == nullptr || !health_.is_reachable(to.broker) ||
-      reservation_of(catalog_, health_, to.broker, to.uid, false) != Reservation::kRefused)
+      reservation_of(health_, to.broker, to.uid, false) != Reservation::kRefused)
     return false;
   Backoff& backoff = backoffs_[{where, to.broker}];
   if (backoff.replica == to.uid) return true;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/catalog/feature_level.h"
-
 namespace strandlog::broker {
 namespace {
 
@@ -33,7 +31,6 @@ bool is_a_budget_exceeded(const PeerHealth& health) {
 
 Result<ChangeDeletion> plan_undeletion(const Catalog& catalog,
                                        const wire::UndeleteTopicRequest& request) {
-  TRY(require_feature_level(catalog, kLevelUndelete, "undeleting a topic"));
   const std::string name = "\"" + request.name + "\"";
   for (const CatalogTopic* topic : deleted_last_first(catalog)) {
     if (topic->name != request.name || (!request.id.empty() && topic->id.text() != request.id))

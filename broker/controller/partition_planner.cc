@@ -2,13 +2,11 @@
 
 #include <algorithm>
 
-#include "broker/catalog/feature_level.h"
 #include "broker/catalog/internal_replicas.h"
 #include "broker/controller/placement.h"
 
 namespace strandlog::broker {
 namespace {
-constexpr size_t kMaxPartitionsOfOlderBrokers = 10'000;
 constexpr size_t kNewestPartitions = 256;  // which may be created, and not elected yet
 }  // namespace
 
@@ -99,10 +97,6 @@ Result<void> PartitionPlanner::check_partition_limit(size_t count) const {
                      " partitions and can have at most " +
                      std::to_string(config_.max_cluster_partitions) +
                      "; request fewer partitions, delete topics, or raise max.partitions"};
-  }
-  if (existing + count > kMaxPartitionsOfOlderBrokers) {
-    TRY(require_feature_level(catalog_, kLevelDirectWrites,
-                              "a cluster with over 10000 partitions"));
   }
   return {};
 }

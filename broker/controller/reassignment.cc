@@ -5,7 +5,6 @@
 #include <string>
 
 #include "base/quantity_text.h"
-#include "broker/catalog/feature_level.h"
 
 namespace strandlog::broker {
 namespace {
@@ -61,7 +60,6 @@ Result<void> check_reassignments(const Catalog& catalog,
 Result<void> check_new_assignments(const Catalog& catalog,
                                    const wire::ReplicaAssignments& assignments, size_t count,
                                    size_t copies) {
-  TRY(require_feature_level(catalog, kLevelKafkaDefaults, "a replica assignment"));
   if (assignments.size() != count)
     return Error{Code::kInvalidArgument, "the request adds " + counted(count, "partition") +
                                              ", but assigns " + std::to_string(assignments.size())};

@@ -232,8 +232,8 @@ class Planner {
   }
 
   bool has_too_many(const wire::TopicPartition& where, const CatalogPartition& partition) const {
-    return where != kCatalogPartition && catalog_.feature_level() >= kLevelBalancing &&
-           partition.copies > 0 && partition.replicas.size() > partition.copies;
+    return where != kCatalogPartition && partition.copies > 0 &&
+           partition.replicas.size() > partition.copies;
   }
 
   /// Removes the replica that is worth the least.

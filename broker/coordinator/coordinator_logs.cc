@@ -11,7 +11,6 @@ namespace {
 
 constexpr int64_t kTickLogsMs = 100;
 constexpr size_t kMaxCoordinatedName = 255;
-constexpr size_t kMaxCommandBytes = 1u << 20;
 
 CoordinatorLogs::Led led_by(Replica& replica, const GroupLog& log) {
   return {&replica, &log, replica.spec.uid, replica.group->term(), &log.table().transactions()};
@@ -117,12 +116,11 @@ GroupLog& CoordinatorLogs::open(const Replica& replica) {
 }
 
 Result<Index> CoordinatorLogs::propose(Replica& replica, const wire::groups::Command& command) {
-  const bool packs = context_.catalog.feature_level() >= kLevelLargeGroups;
-  ASSIGN(const Bytes body, packs ? wire::encode_packed(command) : wire::encode(command));
-  const size_t limit = packs ? wire::kMaxControlFrame : kMaxCommandBytes;
-  if (body.size() > limit) {
+  ASSIGN(const Bytes body, wire::encode_packed(command));
+  if (body.size() > wire::kMaxControlFrame) {
     return Error{Code::kTooLarge, "the consumer group command has " + std::to_string(body.size()) +
-                                      " bytes; the limit is " + std::to_string(limit)};
+                                      " bytes; the limit is " +
+                                      std::to_string(wire::kMaxControlFrame)};
   }
   if (is_paused(replica.spec.uid)) {
     return Error{Code::kBusy, "the consumer group log is waiting for a snapshot: retry"};
@@ -137,8 +135,7 @@ Result<Index> CoordinatorLogs::propose(Replica& replica, const wire::groups::Com
 Result<EntryHeader> CoordinatorLogs::append_entry(Replica& leader,
                                                   const wire::groups::Command& command,
                                                   ByteView body) {
-  return context_.replicas.propose(leader, EntryKind::kGroups,
-                                   offset_record_count(context_.catalog, command), body,
+  return context_.replicas.propose(leader, EntryKind::kGroups, offset_record_count(command), body,
                                    context_.turn.wall_ms);
 }
 

@@ -66,7 +66,6 @@ std::vector<Bytes> in_rows(wire::GroupState group) {
   std::vector<wire::ClassicMember> classic_members;
   if (group.classic) classic_members = std::exchange(group.classic->members, {});
   empty.classic = group.classic;
-  // Below feature level 14, no member is above these limits.
   constexpr size_t kTopics = GroupLimits::kTopicsPerRow;
   group.members = in_pieces(std::move(group.members), &wire::GroupMember::topics,
                             &wire::GroupMember::named_topics, 2 * kTopics, kTopics);

@@ -6,7 +6,6 @@
 
 #include "base/mutant.h"
 #include "broker/catalog/backup_rows.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/counters.h"
 
@@ -107,14 +106,6 @@ void Groups::handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& reques
   const size_t bytes =
       request.member.topics.size() * kMaxName + request.owned.size() * sizeof(wire::TopicPartition);
   if (request.leaves && logs_.defer(request.group, bytes, *this, to, request, deadline_ms)) return;
-  const wire::GroupMember& member = request.member;
-  const bool is_kafka = request.is_incremental || !member.host.empty() ||
-                        !member.assignor.empty() || !member.pattern.empty() ||
-                        !member.named_topics.empty();
-  if (auto level = require_feature_level(catalog_, kLevelKafka, "Kafka's consumer protocol");
-      is_kafka && !level.ok()) {
-    return to.fail(level.error().code, level.error().text);
-  }
   const Led led = locate(to, request.group);
   if (!led.partition) return;
   if (is_queue(catalog_, request.group))
@@ -126,6 +117,10 @@ void Groups::handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& reques
         "group \"" + request.group + "\" has members of Kafka's classic protocol: stop them first");
   }
   const Time deadline = turn_.now.plus_ms(std::min(deadline_ms, request.wait_ms));
+  const wire::GroupMember& member = request.member;
+  const bool is_kafka = request.is_incremental || !member.host.empty() ||
+                        !member.assignor.empty() || !member.pattern.empty() ||
+                        !member.named_topics.empty();
   if (!is_kafka || request.leaves) return heartbeat(to, led, request, deadline);
   const ConsumerGroup* group = led.partition->log.table().find(request.group);
   const wire::GroupMember* known = group ? group->member(member.id) : nullptr;
@@ -157,8 +152,7 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
     if (item.leader_epoch == wire::CommittedOffset::kCopied &&
         to.principal.kind == Principal::Kind::kBroker)
       continue;
-    if (item.leader_epoch < 0 || catalog_.feature_level() < kLevelKafkaDefaults)
-      item.leader_epoch = -1;
+    if (item.leader_epoch < 0) item.leader_epoch = -1;
   }
   const bool is_deletion = commit.removes && commit.member.empty();  // by an administrator
   const bool is_transactional = !commit.transactional_id.empty();
@@ -182,8 +176,6 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
   commit.is_checked |= is_restore;
   // As in Kafka, a rebalance does not fail a transaction of the current generation.
   if (is_transactional && !allowed.ok() && allowed.error().code == Code::kInterrupted) allowed = {};
-  if (commit.removes && allowed.ok())
-    allowed = require_feature_level(catalog_, kLevelKafka, "removing offsets");
   if (!allowed.ok()) return to.fail(allowed.error().code, allowed.error().text);
   auto proposed = propose(*led.replica, commit);
   if (!proposed.ok()) return to.fail(proposed.error().code, proposed.error().text);
@@ -207,8 +199,7 @@ void Groups::handle(const ReplyTo& to, const wire::DeleteGroupRequest& request) 
                                         " members: stop them first");
   }
   wire::groups::Forget forget{request.group};
-  if (catalog_.feature_level() >= kLevelTransactionEpochs)
-    forget.used_ms = wire::groups::Forget::kWithPendingOffsets;
+  forget.used_ms = wire::groups::Forget::kWithPendingOffsets;
   auto proposed = propose(*led.replica, forget);
   if (!proposed.ok()) return to.fail(proposed.error().code, proposed.error().text);
   led.partition->pending[*proposed] = to;

@@ -49,10 +49,9 @@ std::string encode_fields(const Fields&... fields) {
 
 }  // namespace
 
-uint32_t offset_record_count(const Catalog& catalog, const wire::groups::Command& command) {
+uint32_t offset_record_count(const wire::groups::Command& command) {
   uint32_t count = 0;
-  if (catalog.feature_level() >= kLevelKafkaDefaults)
-    for_each_record(command, [&](const OffsetRecord&) { ++count; });
+  for_each_record(command, [&](const OffsetRecord&) { ++count; });
   return count;
 }
 

@@ -10,8 +10,8 @@
 namespace strandlog::broker {
 
 /// The offsets that the command's entry takes: one for each offset that it commits, removes or
-/// carries in a snapshot, and one for a deleted group. None below kLevelKafkaDefaults.
-uint32_t offset_record_count(const Catalog& catalog, const wire::groups::Command& command);
+/// carries in a snapshot, and one for a deleted group.
+uint32_t offset_record_count(const wire::groups::Command& command);
 
 /// One batch that covers the entry's offsets. The records of deleted topics are left out.
 std::vector<uint8_t> offset_records(const Catalog& catalog, const EntryHeader& header,

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "broker/catalog/backup_rows.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
 
 namespace strandlog::broker {
@@ -33,9 +32,7 @@ Result<void> check_queue_topics(const std::vector<std::string>& topics) {
 std::optional<CoordinatorLogs::Led> QueueCoordinator::locate(const ReplyTo& to,
                                                              const std::string& queue) {
   wire::WireError error{Code::kStale, "this broker is starting: retry", {}, {}};
-  const auto level = require_feature_level(context_.catalog, kLevelQueues, "a queue");
-  if (!level.ok()) error = {level.error().code, level.error().text, {}, {}};
-  if (level.ok() && context_.broker_state.is_registered) {
+  if (context_.broker_state.is_registered) {
     if (auto led = logs_.find(queue, error)) return led;
   }
   to.fail(std::move(error));
@@ -174,7 +171,7 @@ Result<std::deque<wire::ChangeConfigs>> QueueCoordinator::commands_for(
   }
   // The configs come first, because they decide where the queue starts.
   SettingMap configs = request.configs;
-  if (request.action == Action::kCreate && catalog.feature_level() >= kLevelSafeQueues) {
+  if (request.action == Action::kCreate) {
     for (const auto& [name, value] : declared_queue_defaults()) {
       if (!catalog.configs().of(group).contains(name)) configs.try_emplace(name, value);
     }

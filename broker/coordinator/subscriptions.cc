@@ -40,11 +40,10 @@ Result<wire::GroupMember> Subscriptions::complete(const wire::GroupHeartbeatRequ
 }
 
 Result<void> Subscriptions::check_count(size_t topics) const {
-  const uint64_t limit = limits_.max_topics_at(catalog_.feature_level());
-  if (topics <= limit) return {};
-  return Error{Code::kTooLarge,
-               "a member can subscribe to at most " + std::to_string(limit) + " topics: " +
-                   (limit < limits_.max_topics ? "upgrade all brokers" : "raise group.max.topics")};
+  if (topics <= limits_.max_topics) return {};
+  return Error{Code::kTooLarge, "a member can subscribe to at most " +
+                                    std::to_string(limits_.max_topics) +
+                                    " topics: raise group.max.topics"};
 }
 
 Result<std::set<std::string>> Subscriptions::matches_of(const std::string& text,

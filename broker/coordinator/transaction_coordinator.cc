@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/mark.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/common/counters.h"
 
 namespace strandlog::broker {
@@ -15,7 +14,6 @@ constexpr size_t kExpiriesPerTick = 100;  // in each log
 }  // namespace
 
 Result<void> TransactionCoordinator::check(const wire::TransactionRequest& request) const {
-  TRY(require_feature_level(catalog_, kLevelTransactions, "a transaction"));
   const auto is_name = [](const std::string& name) {
     return !name.empty() && name.size() <= wire::kMaxTransactionalId;
   };

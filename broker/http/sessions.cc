@@ -28,14 +28,10 @@ std::string session_token(const std::string& key, const broker::Login& login,
 }  // namespace
 
 Result<std::string> Sessions::open(const broker::Login& login) {
-  bool is_shared = false;
-  TRY(gateway_.inspect([&](const broker::Inspector& inspector) {
-    is_shared = inspector.catalog().feature_level() >= kLevelSharedSessions;
-  }));
   std::string key = own_key_;
   TRY(gateway_.with_security([&](broker::Security& security) {
     // The administrator must be able to log in while there is no controller.
-    if (is_shared && security.authenticator.knows_all_users())
+    if (security.authenticator.knows_all_users())
       key = security.settings.keys->cluster_secrets.front().bytes;
   }));
   return session_token(key, login,

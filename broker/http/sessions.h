@@ -11,8 +11,8 @@ namespace strandlog::http {
 
 /// A token names its user and its expiry, and is signed with the cluster key and the password's
 /// verifier. So no broker stores it, and a new password ends it. The catalog lists only the
-/// sessions that were ended early. Below kLevelSharedSessions, this process signs and lists them
-/// alone. Any HTTP worker may call it.
+/// sessions that were ended early. Until the broker knows all users, this process signs and
+/// lists them alone. Any HTTP worker may call it.
 class Sessions {
  public:
   static constexpr std::chrono::milliseconds kLifetime = std::chrono::hours(12);

@@ -19,8 +19,6 @@ using FetchTarget = Target<kafka::FetchRequest::Partition, kafka::FetchResponse:
 constexpr uint32_t kMaxFetchWaitMs = 120'000;
 constexpr uint32_t kConfirmEndMs = 2000;  // for a quorum to confirm that an offset is out of range
 constexpr uint32_t kMaxFetchWaitWhileShortMs = 500;
-// librdkafka 2.1 and 2.2 use it. They stop committing when records no longer have an epoch.
-constexpr int16_t kLastOldFetchVersion = 11;
 constexpr uint32_t kFetchBytesWhileShort = 64u << 10;
 // These entries are converted on the event loop, and their records may be ten times as large.
 constexpr uint32_t kGroupEntriesBytes = 64u << 10;
@@ -233,9 +231,7 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
     }
     const size_t bytes = total_bytes(answered.records.pieces);
     if (bytes > 0)
-      stamp_leader_epochs(answered.records,
-                          LeaderEpochs(call.backend.catalog(), item.where.topic,
-                                       call.client.version <= kLastOldFetchVersion),
+      stamp_leader_epochs(answered.records, LeaderEpochs(call.backend.catalog(), item.where.topic),
                           item.local_start, item.local_start_term);
     bytes_left -= static_cast<uint32_t>(std::min<size_t>(bytes, bytes_left));
     has_records |= bytes > 0;

@@ -28,8 +28,8 @@ int32_t epoch_to_send(const BatchHeader& header, const LeaderEpochs& epochs, Off
                       Term local_start_term) {
   const bool has_term = header.leader_epoch >= 0;
   const Term term{has_term ? static_cast<uint64_t>(header.leader_epoch) : UINT64_MAX};
-  if (header.base_offset < local_start) return epochs.of_batch(std::min(term, local_start_term));
-  return has_term ? epochs.of_batch(term) : LeaderEpochs::kNone;
+  if (header.base_offset < local_start) return epochs.of(std::min(term, local_start_term));
+  return has_term ? epochs.of(term) : LeaderEpochs::kNone;
 }
 
 // Copying a small batch costs less than sending it in two pieces.

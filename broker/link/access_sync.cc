@@ -58,8 +58,9 @@ Async<> read_users(SyncRound& round, SourceAccess& access) {
   CO_TRY(check_has_security(round));
   if (!round.serves_state) co_return Error{Code::kBusy, "the source has not told its version"};
   if (!*round.serves_state)
-    co_return Error{Code::kUnsupported,
-                    "only a Strandlog source at feature level 21, with a topic, can give them"};
+    co_return Error{
+        Code::kUnsupported,
+        "only a Strandlog source of version 0.5.0 or later, with a topic, can give them"};
   const kafka::LinkStateRequest request{.wants_users = true};
   AWAIT_ASSIGN(const SourceState state, read_source_state(round.client, request));
   if (state.users_refusal) co_return Error{Code::kDenied, *state.users_refusal};

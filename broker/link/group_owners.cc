@@ -22,8 +22,7 @@ void settle_group(SyncRound& round, const std::string& name, const GroupUse& use
 }
 
 Async<> store_group_owners(SyncRound& round) {
-  if (round.is_plan || !round.is_current() || !stores_link_owners(round.context.catalog))
-    co_return {};
+  if (round.is_plan || !round.is_current()) co_return {};
   const auto& stored = round.progress().groups;
   std::map<std::string, MovedGroup> moved;
   std::vector<std::string> returned;

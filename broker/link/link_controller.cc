@@ -1,6 +1,5 @@
 #include "broker/link/link_controller.h"
 
-#include "broker/catalog/feature_level.h"
 #include "broker/common/event_kinds.h"
 #include "broker/link/access_sync.h"
 #include "broker/link/empty_topics.h"
@@ -74,7 +73,6 @@ Async<wire::AnswerBody> LinkController::serve(wire::LinkRequest request) {
       answer.links.back().topics.clear();
     }
   } else {
-    CO_TRY(require_feature_level(context_.catalog, kLevelLinks, "a link"));
     AWAIT_TRY(context_.confirm_catalog());
     AWAIT_ASSIGN(answer.links.emplace_back(), act(std::move(request)));
   }
@@ -213,8 +211,6 @@ Async<wire::LinkStatus> LinkController::verify(LinkRow link, uint64_t verificati
 
 Async<wire::LinkStatus> LinkController::promote(LinkRow link, wire::LinkRequest request) {
   if (link.state == LinkRow::State::kFailedOver) co_return link_has_ended(link);
-  if (wire::needs_link_owners(request))
-    CO_TRY(require_feature_level(context_.catalog, kLevelLinkOwners, "a promotion by name"));
   const std::shared_ptr<LinkSync> sync = sync_of(link);
   if (!link.is_copying()) {
     AWAIT_ASSIGN(wire::LinkStatus status, describe(link));

@@ -2,7 +2,6 @@
 
 #include "base/option_types.h"
 #include "base/quantity_text.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/link/access_sync.h"
 #include "broker/link/empty_topics.h"
 #include "broker/link/group_sync.h"
@@ -208,8 +207,6 @@ Result<LinkRow> requested_link(const LinkContext& context, const wire::LinkReque
   if (link.copies_certificates && !link.copies_users)
     return Error{Code::kInvalidArgument, "--certificates needs --users"};
   link.accepts_empty_tails |= request.accepts_empty_tails;
-  if (wire::needs_link_owners(request))
-    TRY(require_feature_level(catalog, kLevelLinkOwners, "this option of a link"));
   if (request.replication > 0) link.replication = request.replication;
   if (existing && !existing->is_copying() &&
       request.action == wire::LinkRequest::Action::kReverse &&

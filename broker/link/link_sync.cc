@@ -85,8 +85,7 @@ Async<> LinkSync::keep_findings(SyncRound& round) {
     found = std::move(both);
   }
   findings_ = std::move(found);
-  if (stores_link_owners(context_.catalog) && round.is_current() &&
-      findings_ != progress_of_link(context_.catalog, link_.name).findings)
+  if (round.is_current() && findings_ != progress_of_link(context_.catalog, link_.name).findings)
     AWAIT_TRY(context_.call(plan_link_findings(link_.name, findings_)));
   co_return {};
 }

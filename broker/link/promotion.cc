@@ -245,11 +245,9 @@ class PromotionPlanner {
                    "topics; their offsets keep following",
                    left);
     const int64_t hold_ms = round_.context.config.links.unread_retention_ms;
-    const std::string when = stores_link_owners(catalog_)
-                                 ? "once its groups have read them, or after " +
-                                       fixed(static_cast<double>(hold_ms) / 3'600'000, 1) +
-                                       " hours (link.unread.retention)"
-                                 : "within a day of the promotion";
+    const std::string when = "once its groups have read them, or after " +
+                             fixed(static_cast<double>(hold_ms) / 3'600'000, 1) +
+                             " hours (link.unread.retention)";
     for (const wire::CopyReport& report : reports_) {
       if (report.expiring > 0)
         add_link_line(notes, "retention deletes the oldest " + counted(report.expiring, "offset") +
@@ -264,8 +262,7 @@ class PromotionPlanner {
       ends[report.where.topic] += static_cast<uint64_t>(report.end);
     std::map<std::string, MovedGroup> groups;
     for (const auto& [name, group] : round_.groups) {
-      if (!group.topics.empty() && stores_link_owners(catalog_))
-        groups[name] = {MovedGroup::Reason::kLinkPromoted, group.digest};
+      if (!group.topics.empty()) groups[name] = {MovedGroup::Reason::kLinkPromoted, group.digest};
     }
     return {plan_promoted_ends(round_.link.name, ends),
             plan_moved_groups(round_.link.name, groups)};

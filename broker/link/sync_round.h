@@ -35,11 +35,11 @@ struct FollowedGroup {
   GroupDigest digest = {};            ///< of its whole position at the source
   std::set<std::string> topics = {};  ///< those of the link in which it has a position
   std::set<std::string> other_topics = {};
-  std::optional<GroupOwner> owner = {};      ///< nothing if the round has failed to find out
-  std::string conflict = {};                 ///< with kBoth, for people
+  std::optional<GroupOwner> owner = {};  ///< nothing if the round has failed to find out
+  std::string conflict = {};             ///< with kBoth, for people
   /// Where its offset is past the copy's end, with the offset that it got here instead.
   std::map<SourcePartition, std::optional<Offset>> capped = {};
-  bool is_behind = false;                    ///< the queue's newest state is not copied yet
+  bool is_behind = false;  ///< the queue's newest state is not copied yet
 };
 
 struct SyncRound {
@@ -110,10 +110,6 @@ struct SyncRound {
     return attempt(subject.text(), std::move(step), subject);
   }
   Async<> probe_state() {
-    if (!stores_link_owners(context.catalog)) {
-      serves_state = false;
-      co_return {};
-    }
     AWAIT_ASSIGN(serves_state, serves_link_state(client, view, topics));
     co_return {};
   }

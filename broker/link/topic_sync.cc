@@ -159,7 +159,7 @@ Async<> TopicSync::follow(SyncRound& round, std::vector<std::string> names) {
     if (is_tiered_at_source(topic)) round.tiered.insert(name);
     const SourceView::Topic& original = round.view->topics.at(name);
     CopyState copy = new_copy(round.link, original);
-    copy.ages_from_copy = is_redpanda_topic(topic) && stores_link_owners(round.context.catalog);
+    copy.ages_from_copy = is_redpanda_topic(topic);
     store::TopicPoint point{.id = original.id, .name = name, .settings = copy.configs()};
     point.partitions.resize(original.partitions.size());
     omitted_[name] =

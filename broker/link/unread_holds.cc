@@ -63,7 +63,7 @@ Async<> add_queue_positions(LinkContext& context, const UnreadHolds& holds,
 
 Async<> hold_unread(LinkContext& context, TopicId topic, std::vector<Offset> ends) {
   const CatalogTopic* found = context.catalog.topic(topic);
-  if (found == nullptr || !stores_link_owners(context.catalog)) co_return {};
+  if (found == nullptr) co_return {};
   UnreadHold hold{context.turn.wall_ms};
   for (uint32_t i = 0; i < ends.size(); ++i) {
     if (ends[i] > found->partitions.at(i).deleted_below) hold.ends[i] = ends[i];

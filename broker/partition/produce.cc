@@ -166,7 +166,7 @@ Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
     rule.records = record_rule_of(settings, turn_.wall_ms, item.may_encode_again);
     rule.uses_append_time = uses_log_append_time(settings);
   }
-  rule.max_bytes = std::min<size_t>(rule.max_bytes, max_batch_bytes_at(catalog_.feature_level()));
+  rule.max_bytes = std::min<size_t>(rule.max_bytes, kMaxBatchBytes);
   std::vector<Batch> batches;
   for (size_t i = first; i < first + item.frames; ++i)
     TRY(split(replica, frames[i], rule, batches));

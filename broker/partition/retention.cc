@@ -139,9 +139,7 @@ std::optional<uint64_t> Retention::longest_in_budget() {
 // that. The limit is below the balancer's own, so that the balancer finds every move that this
 // finds.
 bool Retention::can_shed_a_replica() const {
-  if (!config_.balance.is_enabled || catalog_.feature_level() < kLevelBalancing ||
-      is_mutant(Mutant::kCopiesIgnoreBudget))
-    return false;
+  if (!config_.balance.is_enabled || is_mutant(Mutant::kCopiesIgnoreBudget)) return false;
   std::map<BrokerId, uint64_t> rooms;
   for (const auto& [id, broker] : catalog_.brokers()) {
     if (id == self_.address.broker || broker.wanted == wire::Wanted::kLeaving ||
@@ -150,7 +148,7 @@ bool Retention::can_shed_a_replica() const {
     if (const wire::SpaceReport* space = health_.space(id)) {
       const uint64_t limit = capacity_of(*space) / 4 * 3;
       if (limit > space->used) rooms[id] = limit - space->used;
-    } else if (catalog_.feature_level() >= kLevelSpaceAccounts) {
+    } else {
       rooms[id] = UINT64_MAX;  // it has not reported yet
     }
   }

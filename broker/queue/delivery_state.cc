@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/version.h"
-
 namespace strandlog::broker {
 namespace {
 
@@ -155,14 +153,6 @@ Offset DeliveryState::extent() const {
 const std::map<Offset, ParkedSpan>& DeliveryState::active_spans() const {
   static const std::map<Offset, ParkedSpan> kNone;
   return schedule.id == 0 ? spans.all() : kNone;
-}
-
-uint32_t DeliveryState::feature_level() const {
-  const auto has_length = [](const auto& one) { return one.second.own_delay_bits != 0; };
-  if (std::ranges::any_of(ranges_, has_length)) return kLevelDelayLengths;
-  const auto has_own_delay = [](const auto& one) { return one.second.has_own_delay; };
-  if (schedule.id != 0 || std::ranges::any_of(ranges_, has_own_delay)) return kLevelJobIndexes;
-  return is_extended ? kLevelSafeQueues : kLevelQueues;
 }
 
 uint64_t DeliveryState::progress_digest() const {

@@ -46,8 +46,6 @@ class DeliveryState {
   Offset extent() const;
   /// The spans, unless the schedule has taken over their jobs.
   const std::map<Offset, ParkedSpan>& active_spans() const;
-  /// The lowest at which a cluster can store it.
-  uint32_t feature_level() const;
   /// It changes when jobs are delivered, finished or revived, but not when they are only added.
   uint64_t progress_digest() const;
 

@@ -11,6 +11,7 @@ namespace strandlog::broker {
 
 DeliveryWindow::DeliveryWindow(DeliveryState state, QueueRule rule, const QueueTime& time)
     : state_(std::move(state)), rule_(std::move(rule)), time_(time) {
+  extend();
   rewind();
 }
 
@@ -26,12 +27,6 @@ void DeliveryWindow::set_rule(QueueRule rule) {
 void DeliveryWindow::extend() {
   if (std::exchange(state_.is_extended, true)) return;
   if (rule_.dead_letter_topic.empty()) state_.forgotten = state_.dead;
-  while (!rule_.orders_keys && !scheduled_.empty()) {  // they are parked when they are read again
-    const auto slot = slots_.find(scheduled_.begin()->second);
-    unloaded_.add({slot->first, slot->first.plus(1)});
-    leave_place(slot->second);
-    remove(slot);
-  }
 }
 
 void DeliveryWindow::set_time(const QueueTime& time) {
@@ -97,8 +92,7 @@ void DeliveryWindow::store(const Slot& slot, DeliveryRange::Status status, int64
   const Offset offset = slot.record.offset;
   const bool has_own_delay = slot.has_own_delay && retry_at_ms != 0;
   change({offset, offset.plus(1), status, slot.deliveries, retry_at_ms, member, slot.excused,
-          state_.is_extended ? slot.abandons : uint8_t{0}, has_own_delay,
-          has_own_delay ? slot.own_delay_bits : uint8_t{0}});
+          slot.abandons, has_own_delay, has_own_delay ? slot.own_delay_bits : uint8_t{0}});
 }
 
 QueueUpdate DeliveryWindow::changes(const std::string& queue, Index id) const {
@@ -230,9 +224,8 @@ void DeliveryWindow::retry(Slots::iterator slot, int64_t max_delay_ms,
   const int64_t delay_ms =
       own_delay_ms ? static_cast<int64_t>(std::min(*own_delay_ms, wire::kMaxReleaseDelayMs))
                    : std::min(rule_.retry_delay_ms(failed.failures()), max_delay_ms);
-  failed.has_own_delay = own_delay_ms && stores_own_delays_;
-  failed.own_delay_bits = static_cast<uint8_t>(
-      stores_delay_lengths_ ? std::bit_width(static_cast<uint64_t>(delay_ms)) : 0);
+  failed.has_own_delay = own_delay_ms.has_value();
+  failed.own_delay_bits = static_cast<uint8_t>(std::bit_width(static_cast<uint64_t>(delay_ms)));
   failed.retry_at = time_.now.plus_ms(delay_ms);
   store(failed, DeliveryRange::Status::kRetry,
         delay_ms == 0 ? 0 : std::max<int64_t>(time_.wall_ms + delay_ms, 0));
@@ -268,14 +261,14 @@ void DeliveryWindow::give_up(Slots::iterator slot, DeliveryRange::Status why) {
 }
 
 bool DeliveryWindow::can_keep_dead() const {
-  return state_.is_extended && state_.dead_jobs.ranges().size() < limits_.dead_ranges;
+  return state_.dead_jobs.ranges().size() < limits_.dead_ranges;
 }
 
 void DeliveryWindow::mark_dead(Offset offset, bool is_kept) {
   if (!dying_.contains(offset)) return;
   ++state_.dead;
   discard(offset);
-  if (!is_kept || !state_.is_extended || is_mutant(Mutant::kQueueForgetsDeadJobs)) return;
+  if (!is_kept || is_mutant(Mutant::kQueueForgetsDeadJobs)) return;
   DeadJobs& dead = state_.dead_jobs;
   dead.add({offset, offset.plus(1)});
   if (rule_.dead_letter_topic.empty() && limits_.retention_ms > 0) hold_dead(offset);

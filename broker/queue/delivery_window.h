@@ -38,8 +38,8 @@ class DeliveryWindow {
     size_t slots = SIZE_MAX;
     size_t ranges = SIZE_MAX;  ///< with so many in the state, it takes no further jobs
     size_t dead_ranges = SIZE_MAX;
-    size_t demand = SIZE_MAX;   ///< it reads until more jobs than this are available
-    int64_t retention_ms = -1;  ///< of the topic
+    size_t demand = SIZE_MAX;        ///< it reads until more jobs than this are available
+    int64_t retention_ms = -1;       ///< of the topic
     size_t due_jobs = SIZE_MAX;      ///< it releases no more while so many wait for workers
     size_t unsaved_jobs = SIZE_MAX;  ///< in the index
     uint64_t max_unpacked_bytes = 0;
@@ -57,12 +57,6 @@ class DeliveryWindow {
   /// If the order or the isolation changes, it calls rewind().
   void set_rule(QueueRule rule);
   void set_limits(const Limits& limits);
-  /// Lets it park jobs and keep dead ones. Requires feature level 15.
-  void extend();
-  /// Lets the next leader know which delays a worker has chosen. Requires feature level 22.
-  void store_own_delays() { stores_own_delays_ = true; }
-  /// And about how long they were. Requires kLevelDelayLengths.
-  void store_delay_lengths() { stores_delay_lengths_ = true; }
   /// Forgets all that is not in state(), as a new leader would.
   void rewind();
   /// Ends the locks and delays whose time has come. The other calls use this time too.
@@ -259,6 +253,9 @@ class DeliveryWindow {
   Result<std::vector<wire::Acknowledgement>> find_unheld(
       const std::vector<wire::Acknowledgement>& all, Member member) const;
 
+  /// Converts a state from below feature level 15.
+  void extend();
+
   // delivery_window_reads.cc
   size_t free_slots() const;
   bool wants_jobs(size_t demand) const;
@@ -331,8 +328,6 @@ class DeliveryWindow {
   size_t due_jobs_ = 0;                 ///< those that were parked, and are unread or available
   bool has_stale_begin_ = false;        ///< the schedule's first job may have been released
   std::optional<Time> reorder_behind_;  ///< see Schedule::has_lost_jobs
-  bool stores_own_delays_ = false;
-  bool stores_delay_lengths_ = false;
   std::vector<DeliveryRange> changes_;
   bool has_new_counts_ = false;  ///< the state's `forgotten`, `partitions`, `growths` or `schedule`
 };

@@ -183,8 +183,7 @@ bool DeliveryWindow::add(const QueuedRecord& record) {
   skip_to(record.offset);
   cursor_ = record.offset.plus(1);
   const ParkedKey* parked = state_.keys.find(record.key);
-  const bool is_ordered =
-      state_.is_extended && (parked != nullptr || (rule_.orders_keys && record.key != 0));
+  const bool is_ordered = parked != nullptr || (rule_.orders_keys && record.key != 0);
   const bool uses_spans = state_.is_extended && index_ == nullptr;
   if (uses_spans && !is_ordered && state_.spans.is_late(record)) {
     if (!is_mutant(Mutant::kQueueForgetsParkedJobs)) state_.spans.park(record, rule_.orders_keys);
@@ -251,7 +250,7 @@ void DeliveryWindow::load(const QueuedRecord& record, Time retry_at, bool is_unr
   const DeliveryRange* known = state_.find(record.offset);
   if (known == nullptr) {
     // Once it is revived, the state knows it, and it runs at once.
-    if (record.not_before_ms == QueuedRecord::kUnreadableTime && state_.is_extended)
+    if (record.not_before_ms == QueuedRecord::kUnreadableTime)
       return give_up(added, DeliveryRange::Status::kUnreadableTime);
     return enqueue(slot);
   }
@@ -367,7 +366,6 @@ uint64_t DeliveryWindow::drop_below(Offset start) {
 }
 
 void DeliveryWindow::follow_growth(uint32_t partitions, Offset end) {
-  if (!state_.is_extended) return;
   if (!rule_.orders_keys) {
     has_new_counts_ |= std::exchange(state_.partitions, 0) != 0;
     state_.growths.clear();

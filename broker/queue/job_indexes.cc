@@ -49,9 +49,7 @@ std::shared_ptr<JobIndex> JobIndexes::open(Uid uid, const std::string& queue) {
 }
 
 void JobIndexes::on_commit(const Replica& replica) {
-  if (replica.stored->queue_entries.list.empty() ||
-      context_.catalog.feature_level() < kLevelJobIndexes)
-    return;
+  if (replica.stored->queue_entries.list.empty()) return;
   Partition& partition = partition_of(replica.spec.uid);
   partition.has_news = true;
   timers_.emplace(partition.next_follow, replica.spec.uid);

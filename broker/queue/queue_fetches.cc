@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/catalog/feature_level.h"
 #include "broker/common/counters.h"
 
 namespace strandlog::broker {
@@ -31,7 +30,6 @@ bool may_have_jobs(const QueueReader& reader) {
 }  // namespace
 
 Result<void> QueueFetches::check(const wire::QueueFetchRequest& request) const {
-  TRY(require_feature_level(context_.catalog, kLevelQueues, "a queue"));
   for (const std::string* name : {&request.queue, &request.member}) {
     if (name->empty() || name->size() > 255)
       return Error{Code::kInvalidArgument, "a queue name or member ID must have 1 to 255 bytes"};

@@ -1,7 +1,6 @@
 #include "broker/queue/queue_offsets.h"
 
 #include "broker/catalog/backup_rows.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/queue/job_indexes.h"
 
@@ -22,8 +21,6 @@ Result<QueueReader*> take_copy(QueueContext& context, const QueuePartitions::Led
                                QueueReader& reader, const wire::QueueOffsetsRequest& request,
                                size_t item) {
   ASSIGN(DeliveryState state, import_delivery(request.items[item].delivery));
-  TRY(require_feature_level(context.catalog, state.feature_level(),
-                            "the source's state of this queue"));
   if (state.extent() > led.replica->high_watermark)
     return Error{Code::kOutOfRange, "the queue's state is ahead of the copied records"};
   const DeliveryState& present = reader.window().state();
@@ -55,15 +52,10 @@ Result<void> QueueOffsets::check(const ReplyTo& to,
     return Error{Code::kTooLarge, "a request can name at most 4096 partitions of a queue"};
   if (request.resets && !to.principal.is_via_broker)
     return Error{Code::kDenied, "only a queue's coordinator can reset its offsets"};
-  if (request.exports || request.copied_by != 0) {
-    if (to.principal.kind != Principal::Kind::kBroker)
-      return Error{Code::kDenied, "only a link can copy the state of a queue"};
-    TRY(require_feature_level(context_.catalog, kLevelLinkOwners, "copying a queue's state"));
-  }
+  if ((request.exports || request.copied_by != 0) && to.principal.kind != Principal::Kind::kBroker)
+    return Error{Code::kDenied, "only a link can copy the state of a queue"};
   if (request.resets && request.action != Action::kNone)
     return Error{Code::kInvalidArgument, "a reset cannot have another action"};
-  if (request.action > Action::kList)
-    TRY(require_feature_level(context_.catalog, kLevelSafeQueues, "changing a queue's jobs"));
   size_t ranges = 0;
   std::set<wire::TopicPartition> named;
   for (const auto& item : request.items) {

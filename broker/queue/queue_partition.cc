@@ -184,8 +184,7 @@ QueueReader& QueuePartition::create(const Replica& replica, const std::string& q
       state.dead_jobs.add(range);
     state.origin = old->second.window().state().origin;
     state.origin.is_taken_over = state.origin.link != 0;
-  } else if (subscription && spec_.partition >= subscription->partitions &&
-             context_.catalog.feature_level() >= kLevelSafeQueues) {
+  } else if (subscription && spec_.partition >= subscription->partitions) {
     // All its jobs are later than the growth that has added it.
     const CatalogTopic* topic = context_.catalog.topic(spec_.topic);
     state.partitions = topic ? static_cast<uint32_t>(topic->partitions.size()) : 0;

@@ -54,7 +54,7 @@ bool QueueReader::follows_link() const {
 }
 
 void QueueReader::open_index() {
-  if (index_ || context_.catalog.feature_level() < kLevelJobIndexes) return;
+  if (index_) return;
   index_ = context_.indexes->open(spec_.uid, name_);
   update_limits();
   window_.use_index(*index_);
@@ -82,7 +82,7 @@ void QueueReader::read_topic() {
   retention_ms_ = retention_of(catalog.settings_of(*topic, context_.config.id), kRetentionMs);
   topic_link_ = 0;
   for (const auto& [name, link] : links_of(catalog)) {
-    if (stores_link_owners(catalog) && link.is_copying() && is_link_target(catalog, topic, link))
+    if (link.is_copying() && is_link_target(catalog, topic, link))
       topic_link_ = parse_decimal<uint64_t>(link.id).value_or(0);
   }
 }
@@ -102,9 +102,6 @@ void QueueReader::advance(const Replica& replica, size_t queues) {
   end_ = window_.rule().reads_committed ? replica.stable().end : replica.high_watermark;
   local_start_ = replica.has_remote() ? replica.stored->start.offset : Offset{};
   if (context_.turn.now >= demand_ends_) demand_ = 0;
-  if (context_.catalog.feature_level() >= kLevelSafeQueues) window_.extend();
-  if (context_.catalog.feature_level() >= kLevelJobIndexes) window_.store_own_delays();
-  if (context_.catalog.feature_level() >= kLevelDelayLengths) window_.store_delay_lengths();
   window_.set_time(time());
   const bool is_copy = follows_link();
   // A copy that changes its schedule needs a new index when the link replaces it.

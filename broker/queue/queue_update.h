@@ -15,8 +15,6 @@
 
 namespace strandlog::broker {
 
-constexpr uint32_t kLevelDelayLengths = kLevelShortTails;
-
 struct DeliveryRange {
   enum class Status : uint8_t {
     kDone = 0,
@@ -32,10 +30,10 @@ struct DeliveryRange {
   int64_t retry_at_ms = 0;  ///< in cluster time
   uint64_t member = 0;      ///< with kLocked
   // Only an extended update has these.
-  uint16_t excused = 0;  ///< deliveries that were no failure of the job
-  uint8_t abandons = 0;  ///< deliveries in a row that ended without an acknowledgement
+  uint16_t excused = 0;        ///< deliveries that were no failure of the job
+  uint8_t abandons = 0;        ///< deliveries in a row that ended without an acknowledgement
   bool has_own_delay = false;  ///< with kRetry, from feature level 22: a worker chose the time
-  /// From kLevelDelayLengths: that delay was below 2^bits ms. 0: unknown. It limits the wait if the
+  /// From level 23: that delay was below 2^bits ms. 0: unknown. It limits the wait if the
   /// clock that gave `retry_at_ms` was ahead.
   uint8_t own_delay_bits = 0;
   bool operator==(const DeliveryRange&) const = default;

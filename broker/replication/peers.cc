@@ -258,7 +258,7 @@ void Peers::flush(Time now, int64_t heartbeat_ms, const Announcement& announceme
     }
     for (Outbox& box : std::exchange(peer.bulk_boxes, {})) {
       wire::PeerMessage message = envelope(&peer, announcement, now);
-      message.has_packed_frames = peer.reads_packed_frames && wire::is_worth_packing(box.frames);
+      message.has_packed_frames = wire::is_worth_packing(box.frames);
       if (message.has_packed_frames) box.frames = {wire::pack_frames(box.frames)};
       transmit(peer.bulk, std::move(message), std::move(box));
     }
@@ -350,7 +350,6 @@ Peers::Verdict Peers::judge(const wire::PeerMessage& message, const ClusterId& c
   const Time lived_at = knows_us ? message.heard_at : Time{};
   peer.lived_at = new_boot ? lived_at : std::max(peer.lived_at, lived_at);
   peer.store = message.store;
-  peer.reads_packed_frames = message.reads_packed_frames;
   peer.founding = message.founding;
   peer.compared = knows_us || (!new_boot && peer.compared);
   bool confirmed = knows_us && message.compared;

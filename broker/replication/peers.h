@@ -170,7 +170,6 @@ class Peers {
     Time sent_at;    ///< by that boot's clock: its newest message here
     Time lived_at;   ///< by the clock here; see lived_at()
     Time taken_echo;
-    bool reads_packed_frames = false;
     bool compared = false;  ///< all that this boot remembers of our store is here
     wire::FoundingState founding = wire::FoundingState::kFounded;
     bool answer_now = false;

@@ -201,7 +201,7 @@ void Replicas::dispatch(const Replica& replica, const raft::Message& message) {
   wire::RaftMessage flat = to_wire(message);
   const bool is_catalog = replica.spec.topic.is_nil();
   flat.defers_commit = flat.accepted && !is_catalog && !replica.has_follower_reads;
-  flat.takes_notices = flat.accepted && config_.supported_feature_level >= kLevelShortTails;
+  flat.takes_notices = flat.accepted;
   // Empty appends, too: entries may fill the other lane for seconds, and they speak of none that
   // are under way.
   peers_.raft(*broker, flat);

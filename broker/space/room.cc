@@ -57,12 +57,10 @@ std::optional<SpacePurpose> purpose_of_copy(const Catalog& catalog, const PeerHe
   return SpacePurpose::kRebuild;
 }
 
-Reservation reservation_of(const Catalog& catalog, const PeerHealth& health, BrokerId broker,
-                           Uid replica, bool is_for_compaction) {
+Reservation reservation_of(const PeerHealth& health, BrokerId broker, Uid replica,
+                           bool is_for_compaction) {
   const wire::SpaceReport* space = health.space(broker);
-  if (space == nullptr)
-    return catalog.feature_level() < kLevelSpaceAccounts ? Reservation::kGranted
-                                                         : Reservation::kPending;
+  if (space == nullptr) return Reservation::kPending;
   const auto verdict = std::ranges::find_if(space->verdicts, [&](const wire::SpaceClaim& claim) {
     return claim.replica == replica &&
            (claim.purpose == SpacePurpose::kCompaction) == is_for_compaction;

@@ -29,8 +29,8 @@ std::optional<SpacePurpose> purpose_of_copy(const Catalog& catalog, const PeerHe
 enum class Reservation : uint8_t { kPending, kGranted, kRefused };
 
 /// The broker's verdict on the claim for its replica. A version without an account grants all.
-Reservation reservation_of(const Catalog& catalog, const PeerHealth& health, BrokerId broker,
-                           Uid replica, bool is_for_compaction);
+Reservation reservation_of(const PeerHealth& health, BrokerId broker, Uid replica,
+                           bool is_for_compaction);
 
 /// For people: "broker 4 has room for 8 MiB, and 30 MiB are needed".
 std::string lack_of_room(const PeerHealth& health, BrokerId broker, SpacePurpose purpose,

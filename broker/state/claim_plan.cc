@@ -10,17 +10,14 @@ constexpr size_t kClaimsPerCommand = 1000;
 ClaimPlan::ClaimPlan(const Catalog& catalog, const LinkRow& link, ClaimsOfLink kind)
     : catalog_(catalog), kind_(kind), links_{link.name} {
   for (const auto& [name, other] : links_of(catalog)) {
-    if (name != link.name && other.cluster == link.cluster && stores_link_owners(catalog))
-      links_.push_back(name);
+    if (name != link.name && other.cluster == link.cluster) links_.push_back(name);
   }
 }
 
-// Below feature level 21, a claim does not say whether the ACL was ever created.
 std::optional<Claim> ClaimPlan::find(uint64_t key) const {
   for (const std::string& link : links_) {
     const Claims& claims = progress_of_link(catalog_, link).*kind_;
-    if (const auto found = claims.find(key); found != claims.end())
-      return stores_link_owners(catalog_) ? found->second : Claim{0, Claim::kPresent};
+    if (const auto found = claims.find(key); found != claims.end()) return found->second;
   }
   return std::nullopt;
 }
@@ -51,7 +48,7 @@ ClaimPlan::Verdict ClaimPlan::decide(uint64_t key, uint64_t at_source, uint64_t 
   // A later command may fail in every round, and a pending claim would then undo a revocation.
   if (here == at_source && here != 0 && claim && claim->applied != here) announced_[key] = {here};
   if (here == at_source) return Verdict::kEqual;
-  announced_[key] = stores_link_owners(catalog_) ? Claim{here, at_source} : Claim{};
+  announced_[key] = {here, at_source};
   return Verdict::kChange;
 }
 
@@ -90,9 +87,7 @@ std::vector<wire::ChangeConfigs> ClaimPlan::plan(const Claims& set,
     for (const auto& [key, claim] : set) {
       const bool is_current = stored.contains(key) && stored.at(key) == claim &&
                               (!announced_.contains(key) || announced_.at(key) == claim);
-      if ((is_own || stored.contains(key)) && !is_current &&
-          (claim == Claim{} || stores_link_owners(catalog_)))
-        some[key] = claim;
+      if ((is_own || stored.contains(key)) && !is_current) some[key] = claim;
       flush(kClaimsPerCommand);
     }
     for (const uint64_t key : dropped) {

@@ -33,7 +33,6 @@ std::vector<wire::ChangeConfigs> plan_earlier_copies(const Catalog& catalog,
                                                      const AccessTables& access,
                                                      const StateTables& from,
                                                      const std::set<std::string>& ended) {
-  if (!stores_link_owners(catalog)) return {};
   // A later one replaces the claims of an earlier one.
   std::vector<std::pair<std::string, const LinkProgress*>> sources;
   for (const StateTables* tables : {&catalog.configs().tables(), &from}) {

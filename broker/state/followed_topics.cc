@@ -46,7 +46,7 @@ void follow_topic(const StateMove& move, const store::TopicPoint& source,
   if (!request.set.empty() || !request.unset.empty() || request.partitions > 0)
     changes.commands.emplace_back(std::move(request));
   // A reversal must not take these for the topic's own.
-  if (stores_link_owners(move.catalog) && pinned != inherited_configs(move.catalog, copy->id))
+  if (pinned != inherited_configs(move.catalog, copy->id))
     changes.commands.emplace_back(plan_inherited_configs(move.catalog, copy->id, pinned));
 }
 

@@ -41,10 +41,8 @@ const wire::CommittedOffset* find_offset(const GroupOffsets& offsets, const std:
 void apply_offsets(const StateMove& move, StateChanges& changes) {
   if (move.is_recovery() || move.is_link()) return;
   // Under another name, the groups would show a lag in a topic that they do not read.
-  const bool is_wanted =
-      move.move == Move::kClusterRestore ||
-      ((move.restore.restores_offsets || move.restore.new_name == move.restore.topic) &&
-       move.catalog.feature_level() >= kLevelArchiveIdentity);
+  const bool is_wanted = move.move == Move::kClusterRestore || move.restore.restores_offsets ||
+                         move.restore.new_name == move.restore.topic;
   std::map<TopicId, std::pair<const store::TopicPoint*, const CatalogTopic*>> topics;
   for (const store::TopicPoint* source : move.topics())
     topics[source->id] = {source, move.target_of(*source)};

@@ -44,7 +44,7 @@ void restore_queues_of_topic(const StateMove& move, const store::TopicPoint& sou
   QueuesByTopic queues = queues_by_topic(move.image.configs);
   for (const auto& [queue, id] : queues[source.id]) {
     if (reads_name(move.catalog, queue, name)) continue;
-    if (name != source.name || is_queue(move.catalog, queue) || !move.has_level()) {
+    if (name != source.name || is_queue(move.catalog, queue)) {
       changes.note(
           effects::kDropped, "queue", queue,
           "it does not read topic " + name + " here, so the state of those jobs is dropped");
@@ -145,7 +145,6 @@ void capture_jobs(const StateSource& source, StateImage& image) {
 }
 
 void apply_jobs(const StateMove& move, StateChanges& changes) {
-  if (!move.has_level()) return;
   QueuesByTopic queues = queues_by_topic(move.image.configs);
   for (const store::TopicPoint* source : move.topics()) {
     const CatalogTopic* target = move.target_of(*source);

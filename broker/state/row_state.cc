@@ -42,7 +42,7 @@ void apply_cluster_configs(const StateMove& move, StateChanges& changes) {
 }
 
 void capture_broker_configs(const StateSource& source, StateImage& image) {
-  if (image.is_complete) capture_rows(source, RowClass::kBrokerConfigs, image);
+  capture_rows(source, RowClass::kBrokerConfigs, image);
 }
 
 void apply_broker_configs(const StateMove& move, StateChanges& changes) {
@@ -60,7 +60,7 @@ void apply_broker_configs(const StateMove& move, StateChanges& changes) {
 }
 
 void capture_links(const StateSource& source, StateImage& image) {
-  if (image.is_complete) capture_rows(source, RowClass::kLinks, image);
+  capture_rows(source, RowClass::kLinks, image);
 }
 
 // A link that the destination does not know has no topics there, so it never arrives. A drill
@@ -89,7 +89,7 @@ void apply_links(const StateMove& move, StateChanges& changes) {
 }
 
 void capture_adoptions(const StateSource& source, StateImage& image) {
-  if (image.is_complete) capture_rows(source, RowClass::kOtherArchives, image);
+  capture_rows(source, RowClass::kOtherArchives, image);
 }
 
 // A restored cluster takes them over only with its source's archive (adoption.h), so that a drill

@@ -115,7 +115,7 @@ StateChanges StateKind::changes_for(const StateMove& move) const {
 }
 
 StateImage capture_state(const StateSource& source) {
-  StateImage image{source.catalog.feature_level() >= kLevelStateImage};
+  StateImage image{true};
   for (const StateKind& kind : state_kinds()) {
     if (kind.capture != nullptr) kind.capture(source, image);
   }

@@ -48,7 +48,7 @@ struct LinkScope {
   const LinkRow* row = nullptr;
   /// The image has all of these, so one that it lacks was deleted.
   bool has_acls = false, has_users = false, has_quotas = false;
-  bool may_add_acls = true;                ///< false if the image lacks a denial
+  bool may_add_acls = true;  ///< false if the image lacks a denial
   bool may_add_logins = true;
   std::set<security::Acl> undecided = {};  ///< these are neither added nor removed
   std::set<std::string> topics = {};
@@ -67,7 +67,6 @@ struct StateMove {
 
   bool is_recovery() const { return move == Move::kForcedRecovery; }
   bool is_link() const { return move == Move::kLink; }
-  bool has_level() const { return catalog.feature_level() >= kLevelStateImage; }
   /// Whether the destination still has this link of the image afterwards.
   bool keeps_link(const LinkRow& row) const;
   /// The image's topics that the move is about.

@@ -16,14 +16,12 @@ using PointState = store::TopicPoint::State;
 
 /// The configs that delete records, as they apply to the topic: its own, or else inherited.
 SettingMap deleting_configs(const CatalogTopic& topic, const Catalog& catalog,
-                            const BrokerConfig& config, bool with_compaction) {
+                            const BrokerConfig& config) {
   SettingMap configs{{kCleanupPolicy, "delete"},
                      {kRetentionMs, std::to_string(config.retention_ms)},
-                     {kRetentionBytes, std::to_string(config.retention_bytes)}};
-  if (with_compaction) {
-    configs[kDeleteRetentionMs] = std::to_string(CleanupPolicy().delete_retention_ms);
-    configs[kMinCompactionLagMs] = std::to_string(CleanupPolicy().min_lag_ms);
-  }
+                     {kRetentionBytes, std::to_string(config.retention_bytes)},
+                     {kDeleteRetentionMs, std::to_string(CleanupPolicy().delete_retention_ms)},
+                     {kMinCompactionLagMs, std::to_string(CleanupPolicy().min_lag_ms)}};
   for (const auto& [name, value] : catalog.settings_of(topic, config.id)) {
     if (configs.contains(name)) configs[name] = value;
   }
@@ -36,7 +34,7 @@ SettingMap values_to_pin(const StateMove& move, const store::TopicPoint& source)
   CatalogTopic restored{{}, move.name_for(source), source.settings, {}};
   if (move.move == Move::kClusterRestore)
     restored.settings = move.image.configs.with_defaults(source.settings, BrokerId{});
-  SettingMap present = deleting_configs(restored, move.catalog, move.config, true);
+  SettingMap present = deleting_configs(restored, move.catalog, move.config);
   SettingMap pinned = source.retention;
   std::erase_if(pinned, [&](const auto& one) { return present[one.first] == one.second; });
   return pinned;
@@ -190,9 +188,8 @@ void capture_topics(const StateSource& source, StateImage& image) {
       if (is_internal_topic(topic.name)) continue;
       PointState state = is_archived(topic) ? PointState::kArchived : PointState::kOptedOut;
       if (catalog.is_deleted(id) || is_being_restored(topic)) state = PointState::kHidden;
-      store::TopicPoint point{
-          id, topic.name,     state,
-          0,  topic.settings, deleting_configs(topic, catalog, source.config, image.is_complete)};
+      store::TopicPoint point{id, topic.name,     state,
+                              0,  topic.settings, deleting_configs(topic, catalog, source.config)};
       std::erase_if(point.settings, [](const auto& one) { return is_link_config(one.first); });
       for (const CatalogPartition& one : topic.partitions)
         point.partitions.push_back({.group = one.group, .creation = one.creation});
@@ -228,16 +225,15 @@ void apply_replicas(const StateMove& move, StateChanges& changes) {
       changes.note(effects::kChanged, "topic", move.name_for(*source),
                    "it has " + counted(fit, "replica") + " instead of " +
                        std::to_string(source->replication) +
-                       (move.has_level() ? ", until the cluster has enough brokers" : ""));
+                       ", until the cluster has enough brokers");
     const CatalogTopic* target = move.target_of(*source);
-    if (target != nullptr && move.has_level() &&
+    if (target != nullptr &&
         source->replication > std::max(target->partitions.front().copies, target->wanted_replicas))
       add_topic_state({.topic = target->id, .wanted_replicas = source->replication}, changes);
   }
 }
 
 void capture_leader_epochs(const StateSource& source, StateImage& image) {
-  if (!image.is_complete) return;
   for (store::TopicPoint& point : image.topics)
     point.epoch_base = LeaderEpochs(source.catalog, point.id).base();
 }
@@ -245,7 +241,6 @@ void capture_leader_epochs(const StateSource& source, StateImage& image) {
 // Clients keep the highest epoch of a name. The clock alone does not pass it, because each forced
 // recovery of the source has added a million terms.
 void apply_leader_epochs(const StateMove& move, StateChanges& changes) {
-  if (!move.has_level()) return;
   for (const store::TopicPoint* source : move.topics()) {
     const CatalogTopic* target = move.target_of(*source);
     if (target == nullptr) continue;
@@ -270,7 +265,6 @@ void capture_offset_ranges(const StateSource& source, StateImage& image) {
     point.min_offset = restored.min_offset;
     point.expiry_paused_until_ms = restored.expiry_paused_until_ms;
   }
-  if (!image.is_complete) return;
   for (const auto& row :
        plan_whole_rows(source.catalog.configs(), rows_of(RowClass::kRestoredTopics)))
     image.configs.apply(row);

@@ -31,8 +31,7 @@ constexpr std::string_view kInvitation = "invitation";
 
 /// Only the controller's config counts. Rebuilds from a majority need no permission.
 inline bool may_repair(const BrokerConfig& config, const Catalog& catalog) {
-  return config.repairs_enabled && catalog.feature_level() >= kLevelRepairs &&
-         !catalog.repairs().is_paused;
+  return config.repairs_enabled && !catalog.repairs().is_paused;
 }
 
 /// For repairs that copy intact replicas, as the balancer does.

@@ -60,7 +60,7 @@ class Router {
   Task<Response> call_broker(Call call) const;
 
   /// A quorum read: returns an index that covers all catalog changes that were committed before the
-  /// call. It needs feature level 3.
+  /// call.
   Async<Index> read_catalog_index(RouteLimits limits = {}) const;
   /// Waits until this broker has applied the index. kTimeout.
   Async<> wait_for_catalog(Index index, int64_t timeout_ms) const;

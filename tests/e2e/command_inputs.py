@@ -169,10 +169,11 @@ def test_dev_up_takes_settings():
     dev = c.Cluster(brokers=1)
     up = ("dev", "up", "-n", "1", "--dir", dev.dir, "--port-base", str(dev.base))
     holds(b"max.message.bytes", dev.run(*up, "--set", "max.mesage.bytes=2KiB", code=2).stderr)
-    dev.run(*up, "--set", "feature.level.max=1", "--set", "log.level=warn")
+    holds(b"stop all brokers", dev.run(*up, "--set", "feature.level.max=22", code=2).stderr)
+    dev.run(*up, "--set", "feature.level.max=23", "--set", "log.level=warn")
     with dev:
         same([(b["feature_level_allowed"], b["cluster_feature_level"])
-              for b in dev.json("broker", "list")], [(1, 1)])
+              for b in dev.json("broker", "list")], [(23, 23)])
 
 
 if __name__ == "__main__":

@@ -79,12 +79,5 @@ def test_a_value_of_64_mib_survives_compaction_and_a_rebuild():
         c.require(k.run("log", "cat", k.data(wiped), "t").stdout == wanted, "the new replica differs")
 
 
-def test_large_batches_wait_for_the_feature_level():
-    with c.Cluster(1, {"feature.level.max": "9"}) as k, wire.Connection(k, 1) as connection:
-        k.on_cluster("topic", "create", "t")
-        k.on_cluster("topic", "set", "t", "max.message.bytes=100000000")
-        same(connection.produce("t", batch(bytes(12 << 20)))[0], TOO_LARGE)
-
-
 if __name__ == "__main__":
     cases.main(__file__)

@@ -59,13 +59,6 @@ def test_configs_read_back_with_their_source():
         )
 
 
-def test_a_capped_cluster_takes_what_it_took_before():
-    with c.Cluster(1, {"feature.level.max": "8"}) as k, wire.Connection(k, 1) as connection:
-        same(create(connection, "t", {"min.insync.replicas": "1", "flush.ms": "5"}), 0)
-        same(k.json("topic", "describe", "t")["settings"], {})
-        same(create(connection, "u", {"cleanup.policy": ""}), 40)
-
-
 def test_min_insync_replicas_above_a_majority():
     with c.Cluster(3, {"balance.enable": "false"}) as k:
         k.on_cluster("topic", "create", "t", "-r", "3", "--config=min.insync.replicas=3")

@@ -21,6 +21,7 @@ from archive_steps import directory
 from browser import Browser
 from cluster import await_health, same
 from link_steps import add_source, await_copy, dump, says, with_sources
+from proxy import Door
 from queue_steps import await_condition, work
 
 pytestmark = pytest.mark.sanitizers
@@ -395,8 +396,12 @@ def test_a_reversal_brings_a_changed_password_back():
 
 @pytest.mark.parametrize("is_current", [True, False], ids=["whole_queue", "queue_as_offset"])
 def test_a_queue_follows_its_source(is_current):
-    """Below feature level 21, a source shows only the offset of the first unfinished job."""
-    with c.Cluster(1, {} if is_current else {"feature.level.max": "20"}) as old, with_sources(1) as new:
+    """A source that serves no state, such as Kafka, shows only the offset of the first unfinished job."""
+    old = c.Cluster(1)
+    address = old.env["STRANDLOG_ADVERTISE_KAFKA"] = f"127.0.0.1:{old.base + 99}"
+    with contextlib.closing(Door([], address, old.kafka_servers)) as door, old, with_sources(1) as new:
+        if not is_current:
+            door.tell("replace", "link.serves.state", "link.serves.other")
 
         def await_queue(holds):
             def is_copied():
@@ -410,7 +415,7 @@ def test_a_queue_follows_its_source(is_current):
         web.produce(old, "t", b"1\n2\n")
         work(old, "q", "false")
         old.on_cluster("queue", "pause", "q")
-        add_source(new, "old", old.kafka_servers)
+        add_source(new, "old", address)
         new.on_cluster("link", "create", "old")
         await_copy(old, new, "t")
         await_queue(lambda queue: queue["paused"] and queue["waiting"] == 0)

@@ -99,10 +99,7 @@ def test_links_are_alive():
 
 
 def test_named_pages_exist():
-    """Comments, messages, scripts and deployment files name pages by their path from the root.
-
-    So does released_links.txt.
-    """
+    """Comments, messages, scripts and deployment files name pages by their path from the root."""
     dead = []
     for folder in (*SOURCE_FOLDERS, "cmake", "deploy"):
         for path in (ROOT / folder).rglob("*"):

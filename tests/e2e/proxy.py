@@ -6,6 +6,7 @@ each with the number of connections it concerned:
     delay MILLISECONDS    every piece waits so long, in both directions
     stall in|out|no       nothing goes to (in) or comes from (out) the target any more
     reset                 all connections end at once
+    replace OLD NEW       the target's words change from now on
     replay                what others said is said again on new connections, if they are heard
 """
 import asyncio
@@ -27,6 +28,7 @@ ABORT = struct.pack("ii", 1, 0)  # SO_LINGER: a reset instead of a polite end
 class Proxy:
     def __init__(self, target):
         self.target, self.delay, self.stalled = target, 0.0, "no"
+        self.replacement = (b"", b"")
         self.moves = asyncio.Event()
         self.moves.set()
         self.open = {}  # the two writers of each connection, by its number
@@ -54,6 +56,8 @@ class Proxy:
             while data := await reader.read(PIECE):
                 if record is not None and len(record) < RECORD:
                     record += data[:RECORD - len(record)]
+                if direction == "out":
+                    data = data.replace(*self.replacement)
                 await pieces.put((time.monotonic() + self.delay, data))
                 if carrier.done():
                     break
@@ -117,6 +121,8 @@ class Proxy:
         elif words[0] == "stall":
             self.stalled = words[1]
             self.moves.set()
+        elif words[0] == "replace":
+            self.replacement = (words[1].encode(), words[2].encode())
         elif words[0] == "reset":
             return self.reset()
         elif words[0] == "replay":

@@ -12,8 +12,8 @@ import flow
 import pytest
 
 MIB = 1 << 20
-# From level 4 on, large appends bypass the journal and take earlier entries along to the segment.
-ALL_IN_JOURNAL = {"feature.level.max": "3"}
+# Large appends bypass the journal and take earlier entries along to the segment.
+ALL_IN_JOURNAL = {"direct.write.bytes": "1GiB"}
 
 
 @pytest.mark.long

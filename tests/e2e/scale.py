@@ -39,7 +39,6 @@ def is_healthy(k):
 def test_large_appends_are_written_once():
     with c.Cluster(settings={"direct.write.bytes": "64KiB"}) as k:
         k.on_cluster("topic", "create", "t", "-p", "6")
-        c.wait_for("feature level 4", lambda: all(k.counter(b, "feature_level") >= 4 for b in BROKERS))
         load(k, "t", 1, batch_bytes=131072, inflight=64)
         stored = stored_bytes(k, "t")
         written = sum(processes.bytes_written(k.pid(broker)) for broker in BROKERS)

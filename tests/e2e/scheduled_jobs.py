@@ -184,21 +184,5 @@ def test_every_replica_frees_the_index(words):
         c.wait_for("they are gone", lambda: sizes()[0] < 500_000 and max(sizes()[1]) < 10_000, quietly=True)
 
 
-def test_a_full_ordered_queue_continues_when_the_feature_level_rises():
-    with c.Cluster(1, {"feature.level.max": "21"}) as k:
-        create(k, "q", "--ordered")
-        tomorrow = now_ms() + DAY_MS
-        send(k, [(None, b"keyless", tomorrow), (b"a", b"waits", tomorrow), (b"b", b"runs", 0)])
-        same(work_until(k, "q", b"runs"), [b"runs"])
-        send(k, ((b"%d" % key, b"waits", tomorrow) for key in range(60_000)))
-        send(k, [(b"c", b"stuck", 0)])
-        await_counts(k, delayed=50_001)
-        k.dev("stop", 1)
-        del k.env["STRANDLOG_FEATURE_LEVEL_MAX"]
-        k.dev("start", 1)
-        same(work_until(k, "q", b"stuck"), [b"stuck"])
-        await_counts(k, delayed=60_002, waiting=0)
-
-
 if __name__ == "__main__":
     cases.main(__file__)

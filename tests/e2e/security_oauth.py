@@ -115,10 +115,8 @@ def test_subjects_of_common_providers_are_users():
 
 
 def test_names_that_could_be_misread_are_refused():
-    with c.Cluster(1, {"feature.level.max": "13"}, secure=True) as k:
+    with c.Cluster(1,  secure=True) as k:
         k.on_cluster("acl", "create", "one,two", "read", "--topic", "t", "--deny", code=2)
-        early = k.on_cluster("acl", "create", "o'app", "read", "--topic", "t", code=None)
-        c.require(b"feature level 16" in early.stderr, early.stderr)
         daemon = [f"{c.BIN}/strandlogd", "--config", f"{k.dir}/broker-1.conf", "--print-config=effective"]
         for names, is_valid in (("a,b", True), ("o'app;CN=b", True), ("User:CN=ops,OU=eng", False)):
             done = subprocess.run([*daemon, f"--super.users={names}"], capture_output=True, check=False)

@@ -47,19 +47,5 @@ TEST(Access, ARevocationReachesABrokerThroughASnapshot) {
   tell([] { return rights_are_revoked(10); });
 }
 
-TEST(Access, UsersWaitForTheFeatureLevel) {
-  tell([] {
-    broker::BrokerConfig config = with_users();
-    config.max_feature_level = kLevelSecurity - 1;
-    Story story(3, config);
-    story.wait_ms(3000);
-    const auto reply =
-        story.cluster.port().ask_any(wire::AlterAccessRequest{{.quotas = {{"alice", 1}}}}, 3000, 0);
-    story.expect(reply.failure && reply.failure->code == client::Code::kUnsupported,
-                 "a level 5 cluster took a quota");
-    return story.end();
-  });
-}
-
 }  // namespace
 }  // namespace strandlog::sim

@@ -120,19 +120,6 @@ TEST(Archive, PartitionsWithoutALeaderDelayNoOthers) {
   });
 }
 
-TEST(Archive, PacksAndIdentitiesWaitForTheFeatureLevel) {
-  SimCluster::Options options = with_packs(kNoBackupDueMs, kNoBackupDueMs);
-  options.config.max_feature_level = kLevelArchiveIdentity - 1;
-  BackupStory story(options);
-  story.send(0, 3);
-  EXPECT_EQ(story.restore_all(), std::vector<std::string>());
-  for (const auto& [url, content] : story.bucket.objects) {
-    EXPECT_FALSE(store::PackName::parse(url) || url.ends_with("identity")) << url;
-    if (!store::PointName::parse(url)) continue;
-    EXPECT_EQ(store::RestorePoint::decode(content).value().steady_ms, 0);
-  }
-}
-
 // The survivor was a leader, and has entries that were never committed.
 TEST(Archive, AForcedRecoveryTakesWhatTheSurvivorLacks) {
   SimCluster::Options options = with_packs(kNoBackupDueMs, kNoBackupDueMs);

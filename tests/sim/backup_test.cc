@@ -151,17 +151,6 @@ TEST(Backup, ALostObjectIsUploadedAgainAndElectionsCauseNoUpload) {
   });
 }
 
-TEST(Backup, WaitsForTheFeatureLevel) {
-  SimCluster::Options options = with_backups(1000, 5000);
-  options.config.max_feature_level = kLevelBackups - 1;
-  BackupStory story(options);
-  story.send(0, 30);
-  story.wait_ms(5000);
-  EXPECT_EQ(story.cluster.admin().backup({wire::BackupRequest::Action::kCreate}).error().code,
-            client::Code::kUnsupported);
-  EXPECT_TRUE(story.bucket.objects.empty());
-}
-
 TEST(Backup, AFailedSweepIsRepeatedBeforeTheNextInterval) {
   BackupStory story(with_backups(kNoBackupDueMs, 2 * kNoBackupDueMs));
   story.send(0, 10);

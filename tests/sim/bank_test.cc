@@ -70,23 +70,5 @@ TEST(Bank, AMarkerWaitsForItsPartition) {
   tell(a_commit_while_its_partition_is_down, Mutant::kMarkersNotRetried);
 }
 
-TEST(Bank, BothFeaturesWaitForTheFeatureLevel) {
-  tell([] {
-    broker::BrokerConfig config = Story::small_files();
-    config.max_feature_level = kLevelCompaction - 1;
-    Story story(3, config);
-    story.wait_ms(3000);
-    const auto created =
-        story.cluster.admin().create_topic({"c", 1, 3, {{"cleanup.policy", "compact"}}});
-    story.expect(!created.ok() && created.error().code == client::Code::kUnsupported,
-                 "a level 6 cluster made a compacted topic");
-    const auto reply = story.cluster.port().ask_any(
-        wire::TransactionRequest{.id = "x", .timeout_ms = 1000}, 3000, 0);
-    story.expect(reply.failure && reply.failure->code == client::Code::kUnsupported,
-                 "a level 6 cluster began a transaction");
-    return story.end();
-  });
-}
-
 }  // namespace
 }  // namespace strandlog::sim

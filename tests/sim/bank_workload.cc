@@ -61,8 +61,6 @@ BankWorkload::BankWorkload(SimCluster& cluster, uint64_t seed, uint32_t replicat
       {"min.cleanable.dirty.ratio", "0.1"},
       {"delete.retention.ms", "4000"},
       {"min.compaction.lag.ms", dice_.percent(30) ? "3000" : "0"}};
-  cluster_.wait_for(
-      30'000, [&] { return cluster_.broker(1).shard().feature_level() >= kLevelTransactions; });
   for (const char* topic : {kTransfers, kLedger, kBalances}) {
     const auto created = cluster_.admin().create_topic(
         {topic, 2, replication, topic == kBalances ? compacted : kept});

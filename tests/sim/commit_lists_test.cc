@@ -59,26 +59,6 @@ TEST(CommitLists, SpareALoneAppendTheAnswersToItsCommit) {
   EXPECT_EQ(story.end(), std::vector<std::string>());
 }
 
-TEST(CommitLists, AreNotSentToAnOlderBroker) {
-  broker::BrokerConfig config = Story::small_files();
-  config.max_feature_level = kLevelShortTails - 1;
-  Story story(3, config);
-  story.send(0, 1);
-  const size_t older = story.followers(0).first;
-  story.cluster.broker(older).set_feature_levels(kLevelShortTails - 1, kLevelShortTails - 1);
-  story.kill(older);
-  story.start(older);
-  story.wait_ms(10'000);
-  const uint64_t before = raft_messages_of(story);
-
-  story.send(0, 1);
-  story.wait_ms(300);
-
-  EXPECT_EQ(raft_messages_of(story) - before, 4 + 1 + 2u);
-  expect_followers_know_the_commit(story);
-  EXPECT_EQ(story.end(), std::vector<std::string>());
-}
-
 // The followers have everything, so only heartbeats make them answer.
 TEST(CommitLists, ASteadyLeaderWithASlowDiskKeepsItsQuorum) {
   Story story;

@@ -179,18 +179,5 @@ TEST(Compaction, ARetentionThatIsTakenBackDeletesNothing) {
   });
 }
 
-TEST(Compaction, KeepsFormat7UntilTheFeatureLevelRises) {
-  tell([] {
-    broker::BrokerConfig config = CompactedStory::in_small_steps();
-    config.max_feature_level = kLevelCompaction;
-    CompactedStory story(config, 1, 100);
-    story.begin();
-    story.expect_one_record_per_key();
-    story.expect(story.total("compaction_steps_total") == 1 && story.log(1).prefix->fits_format_7(),
-                 "a cluster at level 7 compacts in steps");
-    return story.end();
-  });
-}
-
 }  // namespace
 }  // namespace strandlog::sim

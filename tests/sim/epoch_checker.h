@@ -14,7 +14,6 @@ class EpochChecker {
  public:
   /// Takes one broker's view, and returns a violation if it shows one.
   std::optional<std::string> look_at(const broker::Catalog& catalog, const store::Store& store) {
-    if (catalog.feature_level() < kLevelEpochBases) return std::nullopt;
     for (const auto& [uid, log] : store.replicas()) {
       const broker::CatalogTopic* topic = catalog.topic(log.spec.topic);
       if (topic == nullptr) continue;

@@ -16,8 +16,6 @@ constexpr size_t kMaxCrashingJobs = 3;
 
 JobWorkload::JobWorkload(SimCluster& cluster, uint64_t seed, uint32_t replication, int64_t pause_ms)
     : cluster_(cluster), dice_(seed), pause_ms_(pause_ms) {
-  cluster_.wait_for(30'000,
-                    [&] { return cluster_.broker(1).shard().feature_level() >= kLevelSafeQueues; });
   for (const client::TopicSpec& topic : std::vector<client::TopicSpec>{
            {kKeptTopic, 2, replication, {{"retention.ms", "-1"}, {"retention.bytes", "-1"}}},
            {kExpiringTopic,

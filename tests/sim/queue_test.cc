@@ -274,28 +274,5 @@ TEST(Queue, ATransferStoresEvenTheYoungestLock) {
   });
 }
 
-TEST(Queue, KeepsItsEarlierRulesAndFormatBelowItsSecondFeatureLevel) {
-  broker::BrokerConfig config = Story::small_files();
-  config.max_feature_level = kLevelSafeQueues - 1;
-  Story story(3, config);
-  story.wait_ms(3000);
-  client::AdminCore admin = story.cluster.admin();
-
-  EXPECT_TRUE(admin.create_queue({"q", {"t"}}).value().configs.empty());
-  EXPECT_EQ(admin.alter_queue({"q", {{wire::kQueuePaused, "true"}}}).error().code,
-            client::Code::kUnsupported);
-  EXPECT_EQ(admin.redrive_queue("q", {}).error().code, client::Code::kUnsupported);
-}
-
-TEST(Queue, NeedsItsFeatureLevel) {
-  broker::BrokerConfig config = Story::small_files();
-  config.max_feature_level = kLevelQueues - 1;
-  Story story(3, config);
-  story.wait_ms(3000);
-
-  EXPECT_EQ(story.cluster.admin().create_queue({"q", {"t"}}).error().code,
-            client::Code::kUnsupported);
-}
-
 }  // namespace
 }  // namespace strandlog::sim

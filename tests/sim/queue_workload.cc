@@ -21,8 +21,6 @@ QueueWorkload::QueueWorkload(SimCluster& cluster, uint64_t seed, uint32_t replic
     : cluster_(cluster), dice_(seed), pause_ms_(pause_ms), has_kafka_rules_(seed % 2 == 1) {
   const std::map<std::string, std::string> kept = {{"retention.ms", "-1"},
                                                    {"retention.bytes", "-1"}};
-  cluster_.wait_for(30'000,
-                    [&] { return cluster_.broker(1).shard().feature_level() >= kLevelSafeQueues; });
   for (const client::TopicSpec& topic : std::vector<client::TopicSpec>{
            {kTrimmedJobs, 2, replication, kept},
            {kCompactedJobs,

@@ -16,8 +16,6 @@ ReminderWorkload::ReminderWorkload(SimCluster& cluster, uint64_t seed, uint32_t 
                                    int64_t pause_ms,
                                    std::map<std::string, std::string> topic_configs)
     : cluster_(cluster), dice_(seed), pause_ms_(pause_ms) {
-  cluster_.wait_for(30'000,
-                    [&] { return cluster_.broker(1).shard().feature_level() >= kLevelSafeQueues; });
   topic_configs.insert({{"retention.ms", "-1"}, {"retention.bytes", "-1"}});
   if (const auto created = cluster_.admin().create_topic({kName, 1, replication, topic_configs});
       !created.ok())

@@ -221,16 +221,11 @@ TEST(TwoReplicasWithADeadBroker, HealthAsksForItsSuccessor) {
   run.expect_no_loss();
 }
 
-TEST(TwoReplicasBeforeTheirLevel, StayManual) {
-  using Config = broker::BrokerConfig;
-  for (const auto& configure : std::vector<std::function<void(Config&)>>{
-           [](Config& config) { config.max_feature_level = kLevelRepairs - 1; },
-           [](Config& config) { config.repairs_enabled = false; }}) {
-    Unattended run({.configure = configure});
-    run.create("t", 1, 2);
-    run.replace_disk(run.holders("t")[0]);
-    run.expect_manual("t");
-  }
+TEST(TwoReplicasWithoutRepairs, StayManual) {
+  Unattended run({.configure = [](auto& config) { config.repairs_enabled = false; }});
+  run.create("t", 1, 2);
+  run.replace_disk(run.holders("t")[0]);
+  run.expect_manual("t");
 }
 
 }  // namespace

@@ -13,10 +13,8 @@ namespace {
 
 class StateRecovery : public testing::Test {
  protected:
-  void begin(size_t brokers = 3, uint32_t max_level = kSupportedFeatureLevel) {
-    SimCluster::Options options = StateCluster::options(brokers, bucket);
-    options.config.max_feature_level = max_level;
-    world.emplace(5, options);
+  void begin(size_t brokers = 3) {
+    world.emplace(5, StateCluster::options(brokers, bucket));
     ASSERT_TRUE(admin().create_topic({"orders", 1, 3, {{"retention.bytes", "30000"}}}).ok());
     world->create_point();
   }
@@ -149,18 +147,6 @@ TEST_F(StateRecovery, GroupsComeBackThatTheSurvivorHasNeverHeardOf) {
   ASSERT_TRUE(world->force_recovery());
 
   EXPECT_EQ(fact({"group", "reader", "offset"}), "6");
-}
-
-TEST_F(StateRecovery, Format3AndThePlanWaitForTheFeatureLevel) {
-  begin(3, kLevelStateImage - 1);
-
-  EXPECT_FALSE(newest_point().catalog);
-  EXPECT_EQ(admin().plan_recovery(client::ArchiveUse::kRequired).error().code,
-            client::Code::kUnsupported);
-  stop(3);
-  world->lose_disks({1, 2});
-  ASSERT_TRUE(world->force_recovery());
-  EXPECT_EQ(world->catalog().last_subscription_id(), world->catalog().applied());
 }
 
 TEST_F(StateRecovery, AReleasedRestorePointIsOrderedByItsClaimAndItsCommitTimes) {

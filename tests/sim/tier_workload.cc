@@ -10,8 +10,6 @@ constexpr int64_t kTierCheckUs = 5'000'000, kNoteSizesUs = 20'000;
 
 TierWorkload::TierWorkload(SimCluster& cluster, SimBucket& bucket, uint64_t seed)
     : cluster_(cluster), bucket_(bucket), dice_(seed), operator_(cluster, dice_.fork(), 9000) {
-  cluster.wait_for(30'000,
-                   [&] { return cluster.broker(1).shard().feature_level() >= kLevelTiering; });
   cluster.run_ms(1000);
   for (const auto& [id, topic] : cluster.broker(1).shard().catalog().topics()) {
     if (!broker::is_internal_topic(topic.name) && !broker::is_compacted(topic.settings))

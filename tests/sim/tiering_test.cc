@@ -406,15 +406,5 @@ TEST(Tiering, TheArchiveRepairsWhatIsCorruptEverywhere) {
   });
 }
 
-TEST(Tiering, WaitsForTheFeatureLevel) {
-  SimCluster::Options options = with_backups(1000, 5000);
-  options.config.max_feature_level = kLevelTiering - 1;
-  BackupStory story(options);
-  story.wait_ms(5000);
-  EXPECT_EQ(
-      story.cluster.admin().alter_topic({"t", {{"remote.storage.enable", "true"}}}).error().code,
-      client::Code::kUnsupported);
-}
-
 }  // namespace
 }  // namespace strandlog::sim

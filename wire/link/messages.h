@@ -38,19 +38,12 @@ struct LinkRequest {
   bool operator==(const LinkRequest&) const = default;
 };
 
-/// A controller below feature level 21 would ignore a part of it.
-inline bool needs_link_owners(const LinkRequest& request) {
-  return request.copies_quotas || request.copies_users || request.copies_certificates ||
-         request.accepts_empty_tails || !request.adopted.empty() ||
-         !request.promoted_topics.empty() || !request.promoted_groups.empty();
-}
-
 struct LinkedTopic {
   std::string name = {};
   uint32_t partitions = 0;
   int64_t lag = -1;  ///< offsets; -1: unknown
   uint64_t lag_ms = 0;
-  uint64_t bytes = 0;  ///< of one replica; in a plan, at the source
+  uint64_t bytes = 0;            ///< of one replica; in a plan, at the source
   bool is_size_partial = false;  ///< in a plan: the source has not told all of it
   bool operator==(const LinkedTopic&) const = default;
 };

@@ -1,4 +1,4 @@
-// The requests about queues, as plain structs. All need feature level 11.
+// The requests about queues, as plain structs.
 #pragma once
 
 #include <map>
@@ -148,7 +148,7 @@ struct ListedJobs {
 
 /// Describes a queue's progress, after a quorum has confirmed it.
 struct QueueOffsetsRequest {
-  /// What it does first. Those after kList need feature level 15.
+  /// What it does first.
   enum class Action : uint8_t {
     kNone = 0,
     kList = 1,           ///< the jobs from `start` on

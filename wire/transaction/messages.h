@@ -121,7 +121,7 @@ struct DescribeTransactionsRequest {
   uint32_t partition = 0;  ///< of kGroupsTopic
   std::string id = {};     ///< empty: all IDs in `partition`, without partitions and groups
   uint32_t page = 0;       ///< of the listing; an ID that comes or goes may shift the pages
-  /// As `page`: only the IDs with a transaction in progress. Versions up to 0.3.0 list none.
+  /// As `page`: only the IDs with a transaction in progress.
   static constexpr uint32_t kActivePage = UINT32_MAX;
   bool operator==(const DescribeTransactionsRequest&) const = default;
 };

@@ -2,7 +2,6 @@
 #include "base/option_types.h"
 #include "broker/api/topic_configs.h"
 #include "broker/catalog/backup_rows.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/common/dynamic_config_table.h"
 #include "broker/common/kafka_names.h"
@@ -125,23 +124,17 @@ bool has_repeats(const auto& configs) {
                               [&](const auto& one) { return names.insert(one.name).second; });
 }
 
-/// Checks the settings that the topic would have, and what the cluster can store of them.
-Result<void> complete_changes(const Catalog& catalog, const BrokerConfig& config,
-                              const wire::MetadataAnswer::Topic& topic,
-                              wire::AlterTopicRequest& native) {
+/// Checks the settings that the topic would have.
+Result<void> check_changes(const Catalog& catalog, const BrokerConfig& config,
+                           const wire::MetadataAnswer::Topic& topic,
+                           const wire::AlterTopicRequest& native) {
   SettingMap all = native.set;
   all.insert(topic.settings.begin(), topic.settings.end());
   for (const std::string& name : native.unset) all.erase(name);
   if (native.set.contains(kMinCompactionLagMs) || native.set.contains(kMaxCompactionLagMs))
     TRY(check_combination(all));
-  TRY(check_tier_change({topic.settings.begin(), topic.settings.end()},
-                        catalog.configs().with_defaults(all, config.id), config));
-  drop_unstorable(catalog.feature_level(), copies_of(topic), native.set);
-  std::erase_if(native.unset, [&](const std::string& name) {
-    return find_topic_config(name)->level > catalog.feature_level();
-  });
-  const auto [level, setting] = highest_level_of(native.set);
-  return require_feature_level(catalog, level, setting);
+  return check_tier_change({topic.settings.begin(), topic.settings.end()},
+                           catalog.configs().with_defaults(all, config.id), config);
 }
 
 wire::ConfigEntity entity_of(int8_t type, const std::string& name) {
@@ -154,9 +147,7 @@ Task<KafkaError> alter_dynamic(const KafkaCall& call, wire::ChangeConfigs native
   const bool is_group = native.entity.kind == wire::ConfigEntity::Kind::kGroup;
   if (is_group && native.entity.name.empty())
     co_return KafkaError{ErrorCode::kInvalidRequest, "groups have no default configs to alter"};
-  // kBusy: the feature level is about to rise.
-  if (const auto fit = check_config_change(call.backend.catalog(), native);
-      !fit.ok() && fit.error().code != Code::kBusy) {
+  if (const auto fit = check_config_change(call.backend.catalog(), native); !fit.ok()) {
     co_return KafkaError{is_group ? ErrorCode::kInvalidConfig : ErrorCode::kInvalidRequest,
                          fit.error().text};
   }
@@ -191,7 +182,7 @@ Task<KafkaError> alter_one(const KafkaCall& call, const Resource& asked, bool va
   native.name = asked.name;
   Result<void> planned = plan_changes(asked, topic, native);
   if (planned.ok())
-    planned = complete_changes(call.backend.catalog(), call.backend.config(), topic, native);
+    planned = check_changes(call.backend.catalog(), call.backend.config(), topic, native);
   if (!planned.ok()) co_return KafkaError{ErrorCode::kInvalidConfig, planned.error().text};
   if (validates_only) co_return KafkaError{};
   auto task = call.backend.call_controller<wire::DoneAnswer>(std::move(native), deadline);
@@ -234,7 +225,7 @@ void add_link_configs(const Catalog& catalog, const TopicId& topic,
                       std::vector<KafkaConfigValue>& configs) {
   configs.push_back({kLinkCopied, copied_digest(catalog, topic)});
   configs.push_back({kLinkInherited, inherited_configs(catalog, topic)});
-  configs.push_back({kLinkServesState, stores_link_owners(catalog) ? "true" : "false"});
+  configs.push_back({kLinkServesState, "true"});
 }
 
 bool is_dynamic_broker_config(const std::string& name) {

@@ -104,8 +104,6 @@ Async<kafka::LinkStateResponse> export_page(const KafkaCall& call,
 }  // namespace
 
 Task<kafka::LinkStateResponse> serve(const KafkaCall& call, kafka::LinkStateRequest request) {
-  if (!stores_link_owners(call.backend.catalog()))
-    co_return kafka::LinkStateResponse{kafka::ErrorCode::kUnsupportedVersion};
   auto exporting = export_page(call, std::move(request));
   auto page = co_await exporting;
   if (!page.ok()) co_return kafka::LinkStateResponse{kafka::ErrorCode::kCoordinatorNotAvailable};

@@ -1,6 +1,5 @@
 // CreateTopics, DeleteTopics and CreatePartitions.
 #include "broker/api/topic_configs.h"
-#include "broker/catalog/feature_level.h"
 #include "broker/common/tier_settings.h"
 #include "broker/controller/reassignment.h"
 #include "broker/kafka/apis.h"
@@ -81,11 +80,6 @@ KafkaError plan_topic(const Backend& backend, const kafka::CreateTopicsRequest::
       backend.catalog().configs().with_defaults(native.settings, config.id);
   if (const auto fit = check_tier_change({}, effective, config); !fit.ok())
     return {ErrorCode::kInvalidConfig, fit.error().text};
-  drop_unstorable(backend.catalog().feature_level(), replica_count(backend.catalog(), native),
-                  native.settings);
-  const auto [level, setting] = highest_level_of(native.settings);
-  if (const auto allowed = require_feature_level(backend.catalog(), level, setting); !allowed.ok())
-    return {ErrorCode::kInvalidConfig, allowed.error().text};
   return {};
 }
 

@@ -65,8 +65,6 @@ ShareRequest read_share_request(const Request& request) {
 /// Completes the native request from the session.
 KafkaError use_share_session(const KafkaCall& call, ShareRequest& request) {
   wire::QueueFetchRequest& native = request.native;
-  if (call.backend.catalog().feature_level() < kLevelQueues)
-    return {ErrorCode::kUnsupportedVersion, "share groups need feature level 11"};
   if (native.queue.empty() || native.member.empty() ||
       std::max(native.queue.size(), native.member.size()) > 255)
     return {ErrorCode::kInvalidRequest, "the group and member IDs must have 1 to 255 bytes"};

@@ -565,7 +565,7 @@ class STRANDLOG_API Admin {
   Result<BalanceDescription> describe_balance();
   /// Running moves finish. A pause lasts until it is taken back, also across restarts.
   Result<void> pause_balancing(bool is_paused);
-  /// The same for the automatic repairs of feature level 20. Rebuilds from a majority continue.
+  /// The same for the automatic repairs. Rebuilds from a majority continue.
   Result<void> pause_repairs(bool is_paused);
   /// Lets a removed broker quarantine its data directory and rejoin, once. kConflict if the ID is
   /// in the cluster, and kNotFound without a record of its removal.

@@ -20,7 +20,6 @@ struct LinkSpec {
   uint32_t replication = 0;  ///< 0: the cluster's default
   /// Existing topics become the copies, if the source continues where they end.
   bool reverses = false;
-  // The following need feature level 21.
   bool copies_quotas = false;
   bool copies_users = false;         ///< from a Strandlog source that sets link.export.users.to
   bool copies_certificates = false;  ///< with `copies_users`: their logins by client certificate
@@ -36,7 +35,7 @@ struct PromotionSpec {
   bool ignores_groups = false;  ///< with members at the source, or other offsets here
   uint64_t verification = 0;    ///< not 0: this one must have compared every record
   /// Glob patterns. With any, only what they match is promoted and checked, and the link keeps
-  /// copying the rest. They need feature level 21.
+  /// copying the rest.
   std::vector<std::string> topics = {}, groups = {};
 };
 

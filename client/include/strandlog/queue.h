@@ -48,8 +48,7 @@ class STRANDLOG_API QueueConsumer {
   void accept(const Job& job);
   /// The job returns after its retry delay, unless this was its last allowed failure.
   void release(const Job& job);
-  /// As release(), but the job returns after `delay`, which is limited to 365 days. Below feature
-  /// level 22, a leader may apply the queue's retry delay instead.
+  /// As release(), but the job returns after `delay`, which is limited to 365 days.
   void release_after(const Job& job, milliseconds delay);
   /// The job is dead at once.
   void reject(const Job& job);

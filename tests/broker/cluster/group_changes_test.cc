@@ -16,6 +16,9 @@ class GroupChangesTest : public BrokerOne {
     elect();
     follow();
     know(replicas_of({1, 2, 3}), CatalogMove{catalog_replica(4), Uid{3}}, {Uid{4}});
+    wire::SpaceReport space;
+    space.verdicts = {{.broker = BrokerId{4}, .replica = Uid{4}, .is_granted = true}};
+    health_.set_space(BrokerId{4}, space);
   }
   static wire::CatalogReplica catalog_replica(uint64_t n) {
     return {Uid{n}, BrokerId{n}, store_of(n)};

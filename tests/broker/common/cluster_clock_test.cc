@@ -80,16 +80,5 @@ TEST_F(ClusterClockTest, TheOnlyClockOfAClusterIsTrusted) {
   EXPECT_TRUE(clock_.is_confirmed());
 }
 
-TEST_F(ClusterClockTest, AClockThatOnlyOldBrokersHaveSeenIsNoEvidence) {
-  hear(2, {});
-  hear(3, {});
-  EXPECT_EQ(error_with(-kWeek), -kWeek);
-  EXPECT_TRUE(clock_.is_confirmed());
-  EXPECT_EQ(clock_.reading().confirmed_ms, 0);
-  hear(2, {kTrue, 0});
-  EXPECT_EQ(error_with(-kWeek), 0);
-  EXPECT_FALSE(clock_.is_confirmed());
-}
-
 }  // namespace
 }  // namespace strandlog::broker

@@ -8,7 +8,7 @@ namespace {
 
 class ConditionsTest : public testing::Test {
  protected:
-  static constexpr ConditionKind kKind{"example", "HEALTH.md", "", 1000, 2000};
+  static constexpr ConditionKind kKind{"example", "OPERATIONS.md", "", 1000, 2000};
 
   size_t raise_after(int64_t ms) {
     turn_.now = turn_.now.plus_ms(ms);
@@ -24,7 +24,7 @@ class ConditionsTest : public testing::Test {
 TEST_F(ConditionsTest, OnlyALastingFaultShowsAndItEndsByItself) {
   for (int i = 0; i < 5; ++i) EXPECT_EQ(raise_after(1500), 0u);
   for (int i = 1; i < 9; ++i) EXPECT_EQ(raise_after(500), i < 4 ? 0u : 1u);
-  EXPECT_EQ(conditions_.update({}).at(0), (Condition{"example", "fails", "docs/HEALTH.md"}));
+  EXPECT_EQ(conditions_.update({}).at(0), (Condition{"example", "fails", "docs/OPERATIONS.md"}));
 
   turn_.now = turn_.now.plus_ms(1000);
 

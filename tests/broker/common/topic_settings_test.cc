@@ -82,30 +82,17 @@ TEST(TopicConfigTable, TakesKafkasSpellingsAndStoresWhatKafkaPrints) {
   EXPECT_EQ(stored("leader.replication.throttled.replicas", "0"), "refused");
 }
 
-TEST(TopicSettings, ValuesThatOlderBrokersMisreadWaitForTheFeatureLevel) {
+TEST(TopicSettings, KafkasExtremeValuesKeepEverything) {
   const SettingMap forever = {{kRetentionMs, "9223372036854775807"}},
                    neither = {{kCleanupPolicy, ""}};
-  EXPECT_EQ(highest_level_of(forever).first, kLevelKafkaDefaults);
   EXPECT_EQ(retention_of(forever, kRetentionMs), int64_t{1} << 60);
-  EXPECT_EQ(highest_level_of(neither).first, kLevelKafkaDefaults);
   EXPECT_FALSE(cleanup_policy_of(neither).compacts || cleanup_policy_of(neither).deletes);
-
-  SettingMap settings = {{kMinInSyncReplicas, "2"}, {"flush.ms", "1"}, {kRetentionMs, "1"}};
-  drop_unstorable(kLevelCompaction, 3, settings);
-  EXPECT_EQ(settings, (SettingMap{{kRetentionMs, "1"}}));
 }
 
 TEST(TopicConfigTable, TakesOnlyWholeChoices) {
   EXPECT_TRUE(check_topic_settings({{kTimestampType, "LogAppendTime"}}).ok());
   for (const char* value : {"", "or", "Create", "CreateTime or LogAppendTime"})
     EXPECT_FALSE(check_topic_settings({{kTimestampType, value}}).ok()) << value;
-}
-
-TEST(TopicConfigTable, NamesTheSettingThatNeedsTheHighestFeatureLevel) {
-  EXPECT_EQ(highest_level_of({{kRetentionMs, "1"}}).first, kFirstFeatureLevel);
-  EXPECT_EQ(highest_level_of({{kTimestampType, "CreateTime"}}).first, kLevelKafka);
-  EXPECT_EQ(highest_level_of({{kTimestampType, "CreateTime"}, {kSegmentMs, "1"}}),
-            std::pair(kLevelCompaction, std::string(kSegmentMs)));
 }
 
 TEST(BrokerConfigs, AdvertiseTheProtocolThatClientsMustUse) {

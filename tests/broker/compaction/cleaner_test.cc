@@ -56,7 +56,7 @@ class CleanedLog {
     pass.stable_end = input.end;
     pass.aborted = transactions_.aborted_in({}, input.end);
     pass.min_last = input.start.index;
-    for (size_t i = 0; input.has_steps && input.prefix && i < input.prefix->parts.size(); ++i)
+    for (size_t i = 0; input.prefix && i < input.prefix->parts.size(); ++i)
       pass.min_last = std::max(pass.min_last, input.prefix->parts[i].index);
     if (is_in_a_pass()) {
       pass.continues = true;
@@ -93,7 +93,6 @@ class CleanedLog {
     const auto trim = store::decode_trim_entry(input.last, entry(input.last).body).value();
     input.start = trim.start;
     input.prefix = trim.prefix;
-    EXPECT_TRUE(input.has_steps || !input.prefix || input.prefix->fits_format_7());
     return !cleaner.is_last_step();
   }
 
@@ -203,7 +202,6 @@ TEST(Cleaner, KeepsTheLatestRecordOfEachKeyAtItsOffset) {
     log.input.config.memory_bytes = dice.percent(50) ? 2048 : 1 << 20;
     log.input.config.part_bytes = 100 + dice.below(2000);
     log.input.config.step_bytes = dice.percent(30) ? 0 : 1 + dice.below(3000);
-    log.input.has_steps = dice.percent(80);
     const uint64_t keys = 1 + dice.below(1000);
     std::map<std::string, std::pair<uint64_t, KeyedRecord>> latest;
     for (int pass = 0; pass < 4; ++pass) {

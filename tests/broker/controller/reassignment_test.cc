@@ -11,7 +11,6 @@ class Reassignment : public CatalogOfFour {
  protected:
   using Action = wire::Reassignment::Action;
 
-  Reassignment() { apply(wire::catalog::SetFeatureLevel{kLevelBalancing}); }
   void assign(const std::vector<BrokerId>& brokers) {
     apply(wire::catalog::Reassign{{{kWhere, Action::kAssign, 0, brokers}}, 1000});
   }

@@ -8,10 +8,6 @@ namespace {
 
 class ConsumerProtocolTest : public GroupsTester {
  protected:
-  ConsumerProtocolTest() {
-    catalog_.apply(catalog_.applied().plus(1), wire::catalog::SetFeatureLevel{kLevelKafka});
-  }
-
   /// Without a `pattern` it keeps its subscription. It reports its partitions only if `reports`.
   std::string send(Member& member, const std::optional<std::string>& pattern, bool reports,
                    const std::string& assignor = "") {
@@ -73,12 +69,6 @@ TEST_F(ConsumerProtocolTest, APatternWithAHugeProgramIsRefused) {
   for (int i = 0; i < 4; ++i) pattern += "|(?:.?){" + std::to_string(1000 - i) + "}x";
   Member a{"a"};
   EXPECT_EQ(send(a, pattern, true), "invalid-argument");
-}
-
-TEST_F(ConsumerProtocolTest, WaitsForTheFeatureLevel) {
-  have_partitions(4);  // a catalog at the first level
-  Member a{"a"};
-  EXPECT_EQ(send(a, "t", true), "unsupported");
 }
 
 TEST_F(ConsumerProtocolTest, AJoinThatGetsNoPartitionDoesNotWait) {

@@ -9,9 +9,8 @@
 namespace strandlog::broker {
 namespace {
 
-Catalog catalog_with_one_topic(uint32_t feature_level) {
+Catalog catalog_with_one_topic() {
   CatalogState state;
-  state.feature_level = feature_level;
   state.topics[TopicId{{1}}] = {TopicId{{1}}, "t", {}, {}};
   return Catalog::from(std::move(state)).value();
 }
@@ -25,16 +24,11 @@ wire::groups::Command snapshot_of_three_offsets() {
   return wire::SnapshotPart{0, 1, {std::string(wire::encode(group).text()), "no group"}};
 }
 
-TEST(OffsetRecords, TakeNoOffsetsBelowTheirFeatureLevel) {
-  const Catalog catalog = catalog_with_one_topic(kLevelKafkaDefaults - 1);
-  EXPECT_EQ(offset_record_count(catalog, snapshot_of_three_offsets()), 0u);
-}
-
 TEST(OffsetRecords, ASnapshotKeepsCommitTimesAndLeavesGapsForDeletedTopics) {
-  const Catalog catalog = catalog_with_one_topic(kLevelKafkaDefaults);
+  const Catalog catalog = catalog_with_one_topic();
   EntryHeader header;
   header.base_offset = Offset{100};
-  header.record_count = offset_record_count(catalog, snapshot_of_three_offsets());
+  header.record_count = offset_record_count(snapshot_of_three_offsets());
   const auto batch = offset_records(catalog, header, wire::encode(snapshot_of_three_offsets()));
   EXPECT_EQ(decode_batch_header(batch).value().last_offset_delta, 2);
   std::vector<uint8_t> scratch;

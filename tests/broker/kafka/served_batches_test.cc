@@ -58,7 +58,6 @@ TEST(ServedBatches, TheOffsetBelowTheEndHasARecordOrAMarker) {
 
 TEST(ServedBatches, OnlyTheEpochsChangeAndTheyNeverFall) {
   Catalog catalog;
-  catalog.apply(Index{1}, wire::catalog::SetFeatureLevel{kLevelEpochBases});
   catalog.apply(Index{2}, wire::catalog::CreateTopic{TopicId{{1}}, "t", {}, {}, 0, 1000});
   std::string large;
   for (int i = 0; i < 2000; ++i) large += std::to_string(i * i);

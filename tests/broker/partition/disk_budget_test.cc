@@ -142,9 +142,8 @@ TEST_F(DiskBudget, WaitsForTheBalancerWhileAnotherBrokerHasRoom) {
   config_.disk_budget /= 2;
   config_.balance.is_enabled = true;
   broker_state_.is_registered = true;
-  CatalogState state = catalog_with({spec_.group});
-  state.feature_level = kLevelBalancing;
-  catalog_ = *Catalog::from(std::move(state));
+  catalog_ = *Catalog::from(catalog_with({spec_.group}));
+  for (const auto& [id, broker] : catalog_.brokers()) health_.set_space(id, {});
   health_.set_space(BrokerId{2}, {.disk_room = 1u << 30});
   EXPECT_EQ(trims(), 0u);
   EXPECT_GT(metrics_.counters["disk_over_budget_bytes"], 0u);
@@ -159,6 +158,7 @@ TEST_F(DiskBudget, WaitsForTheBalancerWhileAnotherBrokerHasRoom) {
 TEST_F(DiskBudget, WaitsForACurrentCatalogAfterARestart) {
   config_.disk_budget /= 2;
   config_.balance.is_enabled = true;
+  for (const auto& [id, broker] : catalog_.brokers()) health_.set_space(id, {});
   EXPECT_EQ(trims(), 0u);
 
   broker_state_.is_registered = true;

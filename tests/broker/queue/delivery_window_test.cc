@@ -17,7 +17,6 @@ class DeliveryWindowTest : public testing::Test {
   void open(const SettingMap& configs, const Offsets& keys) {
     window_ =
         DeliveryWindow(window_.state(), queue_rule_of(configs), {Time{}.plus_ms(now_ms_), now_ms_});
-    window_.extend();
     log_.clear();
     for (uint64_t offset = 0; offset < keys.size(); ++offset)
       log_.push_back({{offset}, keys[offset]});
@@ -191,11 +190,8 @@ TEST_F(DeliveryWindowTest, ADeletedJobHoldsUpItsKeyWhileAWorkerHasIt) {
 TEST_F(DeliveryWindowTest, AChosenDelayDoesNotGrowByTheErrorOfTheLastLeadersClock) {
   now_ms_ = 3'600'000;
   open({}, {0});
-  window_.store_own_delays();
-  window_.store_delay_lengths();
   take();
   ASSERT_TRUE(window_.acknowledge({{{0}, 1, kRelease, 700}}, 1).ok());
-  EXPECT_EQ(window_.state().feature_level(), kLevelDelayLengths);
 
   window_ = DeliveryWindow(import_delivery(export_delivery(window_.state())).value(), {}, {});
   now_ms_ = 0;
@@ -292,24 +288,6 @@ TEST_F(DeliveryWindowTest, AnUnreadableTimeKillsAJobUntilItIsRevived) {
   EXPECT_EQ(take(), Offsets{0});
 }
 
-TEST_F(DeliveryWindowTest, AnEarlierFeatureLevelParksNothingAndTheNextOneParksItsJobs) {
-  window_ = DeliveryWindow(DeliveryState(), queue_rule_of({}), {});
-  window_.set_limits({.slots = 4});
-  wait(1);
-  for (const uint64_t offset : {0U, 1U, 2U, 3U}) append({{offset}, 0, 100'000});
-  append({{4}});
-  ASSERT_TRUE(window_.is_stalled({5}));
-  ASSERT_FALSE(window_.state().whole("q", {}).extension);
-
-  window_.extend();
-  wait(0);
-
-  EXPECT_EQ(take(), Offsets{4});
-  ASSERT_TRUE(acknowledge(4, kAccept));
-  wait(100'000);
-  EXPECT_EQ(take(), (Offsets{0, 1, 2, 3}));
-}
-
 TEST_F(DeliveryWindowTest, APurgeLeavesOnlyTheJobsInFlight) {
   open({}, {0, 0});
   append({{2}, 0, 1'000'000});
@@ -367,7 +345,6 @@ TEST_F(DeliveryWindowTest, AGrowthWaitsForAShortChosenDelayButNotForALongOne) {
 TEST_F(DeliveryWindowTest, AWorkersOwnDelayReplacesTheRetryDelayAtEveryLeader) {
   const SettingMap configs = {{wire::kQueueRetryDelays, "1000"}, {wire::kQueueDeliveryLimit, "2"}};
   open(configs, {0, 0, 0});
-  window_.store_own_delays();
   take();
   ASSERT_TRUE(
       window_

@@ -45,7 +45,6 @@ class ParkingModel {
   }
   void change_leader() {
     window_ = DeliveryWindow(stored_, rule(), time());
-    window_.extend();
     wait(0);
     if (!uses_indexes_) return;
     leader().step_down();

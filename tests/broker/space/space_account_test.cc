@@ -24,7 +24,7 @@ class SpaceAccountTest : public BrokerOne {
   Reservation verdict(uint64_t replica, bool is_for_compaction = false) {
     turn_.now = turn_.now.plus_ms(100);
     account_.update();
-    return reservation_of(catalog_, health_, BrokerId{1}, Uid{replica}, is_for_compaction);
+    return reservation_of(health_, BrokerId{1}, Uid{replica}, is_for_compaction);
   }
   uint64_t used_after(int64_t ms) {
     turn_.now = turn_.now.plus_ms(ms);

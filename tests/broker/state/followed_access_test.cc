@@ -17,7 +17,6 @@ class LinkedAccess {
  public:
   LinkedAccess() {
     CatalogState state;
-    state.feature_level = kLevelLinkOwners;
     catalog_ = Catalog::from(state).value();
     config.security.mode = SecurityMode::kRequired;
     for (const LinkRow& link : links_) apply(link.change());
