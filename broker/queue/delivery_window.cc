@@ -32,7 +32,6 @@ void DeliveryWindow::extend() {
 void DeliveryWindow::set_time(const QueueTime& time) {
   time_ = time;
   unloaded_.set_time(time.now);
-  if (state_.schedule.id == 0) state_.spans.set_time(due_until_ms());
   while (time.is_confirmed && !scheduled_.empty() && scheduled_.begin()->first <= time.wall_ms)
     enqueue(slots_.at(scheduled_.begin()->second));
   while (!retrying_.empty() && retrying_.begin()->first <= time.now)
@@ -66,9 +65,7 @@ Time DeliveryWindow::next_deadline() const {
   if (!retrying_.empty()) next = std::min(next, retrying_.begin()->first);
   if (!time_.is_confirmed) return next;
   int64_t wall_ms = time_.wall_ms + kFarMs;
-  if (state_.schedule.id == 0) {
-    wall_ms = state_.spans.next_time_ms().value_or(wall_ms);
-  } else if (has_complete_index()) {
+  if (state_.schedule.id != 0 && has_complete_index()) {
     wall_ms = index_->next_count_ms().value_or(wall_ms);
     if (const auto first = index_->first_due(); first && may_release())
       wall_ms = std::min(wall_ms, first->ms);

@@ -46,7 +46,7 @@ class DeliveryWindow {
   };
   /// Where the window wants records from.
   struct Read {
-    enum class For : uint8_t { kUnloaded, kKey, kSpan, kCursor };
+    enum class For : uint8_t { kUnloaded, kKey, kCursor };
     For purpose = For::kCursor;
     Offset from;
   };
@@ -81,8 +81,8 @@ class DeliveryWindow {
   size_t size() const { return slots_.size(); }
 
   // ---- the schedule: delivery_window_schedule.cc
-  /// From now on, it parks jobs in the schedule instead of in spans. Requires feature level 22.
-  /// Without an index, it neither reads past a stored schedule nor releases its jobs.
+  /// It takes over the jobs of stored spans. A link's copy has no index: it neither parks nor
+  /// releases jobs, and does not read past a stored schedule.
   void use_index(JobIndex& index);
   bool has_parked_jobs() const {
     return !state_.schedule.is_empty() || !state_.active_spans().empty();
@@ -259,9 +259,6 @@ class DeliveryWindow {
   // delivery_window_reads.cc
   size_t free_slots() const;
   bool wants_jobs(size_t demand) const;
-  std::optional<Offset> next_due_span(Offset from) const {
-    return state_.schedule.id == 0 ? state_.spans.next_due(from) : std::nullopt;
-  }
   Offset readable_end(Offset end) const;
   bool has_room_for_key(uint64_t key) const;
   size_t slots_of_key(uint64_t key, size_t limit) const;

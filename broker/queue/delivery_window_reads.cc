@@ -14,7 +14,6 @@ constexpr size_t kAvailableWhileParking = 1000;
 constexpr size_t kSlotsOfBusyKey = 64;
 constexpr size_t kMaxGrowths = 16;
 constexpr int64_t kAwaitedRetryMs = 1'200'000;
-constexpr size_t kMaxUnjoinedSpans = 16 * ParkedSpans::kMaxSpans;
 
 /// Rounds up by at most an eighth of the delay, so that jobs which failed together share a range.
 int64_t rounded_retry_time(int64_t retry_at_ms, int64_t delay_ms) {
@@ -77,7 +76,7 @@ void DeliveryWindow::unload_retries() {
   }
 }
 
-// Below feature level 22, scheduled jobs may have taken all slots of an ordered queue.
+// Scheduled jobs may have taken all slots, in a link's copy or in a state from before the index.
 size_t DeliveryWindow::free_slots() const {
   const size_t used =
       slots_.size() - (index_ != nullptr ? std::min(scheduled_.size(), limits_.slots) : 0);
@@ -121,9 +120,7 @@ std::optional<DeliveryWindow::Read> DeliveryWindow::next_read(Offset begin, Offs
   if (state_.range_count() >= limits_.ranges) return oldest;
   if (const auto at = idle_keys_.lower_bound({begin, 0}); at != idle_keys_.end())
     consider({kKey, at->first});
-  if (const auto from = next_due_span(begin)) consider({kSpan, *from});
-  if (oldest || cursor_ < begin || cursor_ >= readable_end(end) ||
-      state_.active_spans().size() >= kMaxUnjoinedSpans || !may_read_past_schedule())
+  if (oldest || cursor_ < begin || cursor_ >= readable_end(end) || !may_read_past_schedule())
     return oldest;
   const bool searches = has_parked_jobs() && wants_jobs(kAvailableWhileParking);
   return is_wanted || searches ? std::optional(Read{kCursor, cursor_}) : std::nullopt;
@@ -133,7 +130,7 @@ bool DeliveryWindow::is_stalled(Offset end) const {
   if (!available_.empty() || rule_.is_paused || next_read({}, end)) return false;
   if (state_.schedule.id != 0 && index_ == nullptr) return false;
   if (unread_.empty() && may_have_due_jobs()) return true;
-  return cursor_ < end || !unloaded_.due().empty() || !idle_keys_.empty() || next_due_span({});
+  return cursor_ < end || !unloaded_.due().empty() || !idle_keys_.empty();
 }
 
 bool DeliveryWindow::needs(Offset begin, Offset end) const {
@@ -151,12 +148,9 @@ size_t DeliveryWindow::feed(const Read& read, const RecordRun& run) {
     case Read::For::kKey:
       return feed_keys(run);
     case Read::For::kCursor:
-      return feed_cursor(run);
-    case Read::For::kSpan:
       break;
   }
-  for (const QueuedRecord& record : state_.spans.release(run, free_slots())) unpark(record);
-  return run.records.size();
+  return feed_cursor(run);
 }
 
 size_t DeliveryWindow::feed_cursor(const RecordRun& run) {
@@ -184,11 +178,7 @@ bool DeliveryWindow::add(const QueuedRecord& record) {
   cursor_ = record.offset.plus(1);
   const ParkedKey* parked = state_.keys.find(record.key);
   const bool is_ordered = parked != nullptr || (rule_.orders_keys && record.key != 0);
-  const bool uses_spans = state_.is_extended && index_ == nullptr;
-  if (uses_spans && !is_ordered && state_.spans.is_late(record)) {
-    if (!is_mutant(Mutant::kQueueForgetsParkedJobs)) state_.spans.park(record, rule_.orders_keys);
-  } else if (parking == Parking::kPassed) {
-    if (uses_spans) state_.spans.pass(record);
+  if (parking == Parking::kPassed) {
     // A key is parked behind one of its slots, so there are no more parked keys than slots.
     if (!is_ordered || (!parked && has_room_for_key(record.key))) {
       load(record);
@@ -275,11 +265,7 @@ size_t DeliveryWindow::feed_unloaded(const RecordRun& run) {
     end = records[room].offset;
     records = records.first(room);
   }
-  const bool parks = state_.is_extended && index_ == nullptr && state_.schedule.id == 0 &&
-                     !rule_.orders_keys && !range.is_urgent && state_.keys.all().empty() &&
-                     time_.is_confirmed && state_.spans.park_apart(records);
   for (const QueuedRecord& record : records) {
-    if (parks && state_.spans.is_late(record)) continue;
     change({range.begin, record.offset});
     load(record, range.due);
     range.begin = record.offset.plus(1);

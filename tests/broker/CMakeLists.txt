@@ -88,7 +88,6 @@ strandlog_test(broker_test
     queue/delivery_state_test.cc
     queue/delivery_window_test.cc
     queue/not_before_test.cc
-    queue/parking_test.cc
     queue/queue_members_test.cc
     queue/schedule_test.cc
   DEPS strandlog_broker fake_disk)

@@ -46,15 +46,32 @@ class ParkingModel {
   void change_leader() {
     window_ = DeliveryWindow(stored_, rule(), time());
     wait(0);
-    if (!uses_indexes_) return;
     leader().step_down();
     leader_ = dice_.below(replicas_.size());
     window_.use_index(leader());
   }
-  /// As at feature level 22.
-  void use_indexes() {
-    uses_indexes_ = true;
-    window_.use_index(leader());
+  /// Stores the later jobs of the log in spans, as feature levels 15 to 21 did, and elects a
+  /// leader. Requires that the window has read nothing.
+  void park_in_spans() {
+    std::vector<ParkedSpan> spans;
+    for (const QueuedRecord& record : log_) {
+      const int64_t due_ms = record.not_before_ms;
+      if (due_ms <= now_ms_ + 2000 || (is_ordered_ && record.key != 0)) continue;
+      if (spans.empty() || dice_.percent(10))
+        spans.push_back({record.offset, {}, 0, due_ms, due_ms, is_ordered_});
+      ParkedSpan& span = spans.back();
+      span = {span.begin,
+              record.offset.plus(1),
+              span.count + 1,
+              std::min(span.first_ms, due_ms),
+              std::max(span.last_ms, due_ms),
+              is_ordered_};
+      stored_.assign({record.offset, record.offset.plus(1)});
+    }
+    stored_.is_extended = true;
+    stored_.spans.apply(0, spans);
+    stored_.forget_changes();
+    change_leader();
   }
   /// Each replica follows the committed state, with this chance.
   void follow(int percent = 100) {
@@ -78,14 +95,13 @@ class ParkingModel {
   void fill() {
     for (bool has_more = true; has_more;) {
       window_.set_limits({.slots = slots_, .demand = 1, .due_jobs = 8, .unsaved_jobs = 600});
-      if (uses_indexes_) build(leader(), window_.state());
+      build(leader(), window_.state());
       const bool is_fed =
           window_.next_read({}, log_.empty() ? Offset{} : log_.back().offset.plus(1)).has_value();
       fill_window(window_, log_, 1 + dice_.below(40));
-      has_more = window_.release_due() || (uses_indexes_ && is_fed);
-      has_more |= uses_indexes_ && !leader().is_complete(window_.state().schedule);
+      has_more = window_.release_due() || is_fed || !leader().is_complete(window_.state().schedule);
       window_.mark_read({}, {UINT64_MAX});
-      if (uses_indexes_ && leader().unsaved_jobs() >= 600) store();
+      if (leader().unsaved_jobs() >= 600) store();
     }
   }
   void compact_first() {
@@ -119,7 +135,7 @@ class ParkingModel {
   /// Takes one job and acknowledges it. False if none is available.
   bool work(Kind kind) {
     fill();
-    EXPECT_LE(window_.size(), uses_indexes_ ? 2 * slots_ : slots_);
+    EXPECT_LE(window_.size(), 2 * slots_);
     const bool has_job = window_.may_lock();
     if (has_job) finish(*window_.available().begin(), kind);
     store();
@@ -229,7 +245,6 @@ class ParkingModel {
   size_t accepted_ = 0;
   DeliveryState stored_;
   Offset start_;
-  bool uses_indexes_ = false;
   std::array<Replica, 3> replicas_;
   size_t leader_ = 0, indexed_records_ = 0;
   uint64_t last_id_ = 0;

@@ -45,14 +45,15 @@ void run_schedule_model(ParkingModel& model, const ScheduleCase& how) {
   Dice& dice = model.dice();
   const uint64_t keys = dice.percent(50) ? 5 : 300;
   for (int step = 0; step < 150 && !testing::Test::HasFailure(); ++step) {
-    if (step == how.upgrade_step) model.use_indexes();
+    if (step == how.upgrade_step) model.park_in_spans();
     for (uint64_t left = dice.below(dice.percent(3) ? 300 : 8); left > 0; --left) {
       model.append(dice.percent(5) ? dice.below(2000) : 0,
                    dice.percent(30) ? 0 : 1 + dice.below(keys),
                    dice.percent(50) ? dice.between(-2000, dice.percent(50) ? 500 : 60'000) : 0);
     }
     model.wait(dice.between(0, 500));
-    if (step >= how.upgrade_step) disturb_schedule(model, how);
+    if (step < how.upgrade_step) continue;
+    disturb_schedule(model, how);
     if (dice.percent(30)) continue;
     while (!testing::Test::HasFailure() && model.work(dice.percent(90)                ? kAccept
                                                       : dice.percent(70) || how.trims ? kRelease
@@ -79,9 +80,17 @@ TEST(Schedule, EveryJobRunsWhenItIsDueAndIsAcceptedOnce) {
   }
 }
 
+TEST(Schedule, RetriesOfAnOutageShareTheirRanges) {
+  ParkingModel model(1, false, 64);
+  for (int job = 0; job < 5000; ++job) model.append(0, 0, 0);
+  for (int job = 0; model.work(kRelease); ++job) model.wait(job % 2);
+
+  EXPECT_EQ(model.window().counts({}).delayed, 5000U);
+  EXPECT_LT(model.window().state().size(), 40U);
+}
+
 TEST(Schedule, WaitingKeysTakeNoSlotsAndAnElectionReadsNoneOfThem) {
   ParkingModel model(1, true, 64);
-  model.use_indexes();
   for (uint64_t key = 1; key <= 5000; ++key) {
     model.append(0, key, model.dice().between(100'000, 200'000));
     model.append(0, key, 0);
@@ -104,7 +113,6 @@ TEST(Schedule, WaitingKeysTakeNoSlotsAndAnElectionReadsNoneOfThem) {
 
 TEST(Schedule, KeysThatWaitForARetryTakeNoSlots) {
   ParkingModel model(1, true, 64);
-  model.use_indexes();
   for (uint64_t key = 1; key <= 1000; ++key) model.append(0, key, 0);
   int released = 0;
   while (model.work(kRelease)) ++released;
@@ -122,7 +130,6 @@ TEST(Schedule, KeysThatWaitForARetryTakeNoSlots) {
 TEST(Schedule, AJobRunsWhenTheRecordThatItWaitedForIsDeleted) {
   for (const bool loses_indexes : {false, true}) {
     ParkingModel model(1, true, 64);
-    model.use_indexes();
     model.append(0, 7, 86'400'000);
     model.append(0, 7, 0);
     model.append(0, 8, 86'400'000);
@@ -142,7 +149,6 @@ TEST(Schedule, AJobRunsWhenTheRecordThatItWaitedForIsDeleted) {
 
 TEST(Schedule, ABulkOfJobsIsReadOnceByItsLeader) {
   ParkingModel model(1, false, 64);
-  model.use_indexes();
   for (int job = 0; job < 5000; ++job) model.append(0, 0, 100'000);
 
   ASSERT_FALSE(model.work(kAccept));
@@ -153,7 +159,6 @@ TEST(Schedule, ABulkOfJobsIsReadOnceByItsLeader) {
 
 TEST(Schedule, ItEndsAlthoughItsFirstRecordIsGoneFromANewIndex) {
   ParkingModel model(1, false, 64);
-  model.use_indexes();
   for (int job = 0; job < 3; ++job) model.append(0, 0, 1000);
   ASSERT_FALSE(model.work(kAccept));
 
@@ -209,7 +214,6 @@ TEST(Schedule, ACopyStaysAsItsSourceHasItWhenRecordsAreDeleted) {
 
 TEST(Schedule, ABacklogOfDueJobsIsReleasedInTheOrderOfItsOffsets) {
   ParkingModel model(1, false, 64);
-  model.use_indexes();
   for (int job = 0; job < 1000; ++job) model.append(0, 0, model.dice().between(1, 2000));
   ASSERT_FALSE(model.work(kAccept));
   model.wait(2000);
@@ -224,7 +228,6 @@ TEST(Schedule, ABacklogOfDueJobsIsReleasedInTheOrderOfItsOffsets) {
 
 TEST(Schedule, ADeletedJobThatNoOtherWaitsForKeepsTheIndexes) {
   ParkingModel model(1, true, 64);
-  model.use_indexes();
   model.append(0, 7, 86'400'000);
   model.append(0, 8, 86'400'000);
   model.append(0, 8, 0);
@@ -239,7 +242,6 @@ TEST(Schedule, ADeletedJobThatNoOtherWaitsForKeepsTheIndexes) {
 
 TEST(Schedule, TheIndexShrinksAsJobsEnd) {
   ParkingModel model(1, true, 64);
-  model.use_indexes();
   for (uint64_t key = 1; key <= 4000; ++key) model.append(0, key, model.dice().between(1, 100'000));
   ASSERT_FALSE(model.work(kAccept));
   model.follow();
