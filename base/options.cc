@@ -28,13 +28,9 @@ std::vector<std::string> names_of(const OptionTable& table) {
   return names;
 }
 
-bool is_named(const Option& option, std::string_view name) {
-  return option.name == name || (!option.alias.empty() && option.alias == name);
-}
-
 const Option* option_named(const OptionTable& table, std::string_view name) {
   for (const auto& option : table)
-    if (is_named(option, name)) return &option;
+    if (option.name == name) return &option;
   return nullptr;
 }
 
@@ -92,15 +88,11 @@ po::options_description describe(const OptionTable& table) {
   for (const auto& option : table) {
     std::string names = option.name;
     if (option.flag != 0) names += std::string(",") + option.flag;
-    const auto add = [&](const std::string& spelling) {
-      if (option.type == OptionType::kBool) {
-        description.add_options()(spelling.c_str(), "");
-      } else {
-        description.add_options()(spelling.c_str(), po::value<std::string>());
-      }
-    };
-    add(names);
-    if (!option.alias.empty()) add(option.alias);
+    if (option.type == OptionType::kBool) {
+      description.add_options()(names.c_str(), "");
+    } else {
+      description.add_options()(names.c_str(), po::value<std::string>());
+    }
   }
   return description;
 }
@@ -355,7 +347,7 @@ std::vector<size_t> leading_words(const OptionTable& table,
     const bool is_long = argument[1] == '-';
     const std::string name = argument.substr(2, argument.find('=') - 2);
     const auto option = std::find_if(table.begin(), table.end(), [&](const Option& candidate) {
-      return is_long ? is_named(candidate, name) : candidate.flag == argument[1];
+      return is_long ? candidate.name == name : candidate.flag == argument[1];
     });
     if (option == table.end()) break;
     const bool attached = is_long ? argument.find('=') != std::string::npos : argument.size() > 2;

@@ -36,9 +36,8 @@ struct Option {
   int64_t max = std::numeric_limits<int64_t>::max();
   std::vector<std::string> choices = {};
   std::string help = {};
-  std::string env = {};    ///< environment variable; empty: none (see with_environment)
-  bool hidden = false;     ///< works, but is not in help or the reference
-  std::string alias = {};  ///< an older name that still works; values are looked up by `name`
+  std::string env = {};  ///< environment variable; empty: none (see with_environment)
+  bool hidden = false;   ///< works, but is not in help or the reference
   /// kBytes or kDuration: an integer of bytes or milliseconds that may be written with a unit.
   OptionType takes_units_of = OptionType::kInteger;
 };

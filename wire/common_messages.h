@@ -43,7 +43,7 @@ struct Software {
   bool operator==(const Software&) const = default;
 };
 
-/// Made once by `cluster found`; every named broker holds the same one durably.
+/// Made once by `cluster init`; every named broker holds the same one durably.
 struct FoundingDocument {
   ClusterId cluster;
   GroupId catalog_group;

@@ -45,7 +45,7 @@ class Apart(c.Cluster):
                 self.start(broker)
             for broker in self.all():
                 self.wait_for_answer(broker)
-            self.run("cluster", "found", "-s", self.servers)
+            self.run("cluster", "init", "-s", self.servers)
         except BaseException as error:
             self.__exit__(type(error), error, None)
             raise

@@ -51,7 +51,7 @@ def test_health_and_partial_answers():
         dev("pause", 2)
         c.wait_for("health says unavailable",
                    lambda: ask("health", "--timeout", "1s", code=None).code == 10)
-        done = ask("produce", "t", "--patience", "1s", "-o", "json", stdin=b"b\n", code=4)
+        done = ask("produce", "t", "--wait-timeout", "1s", "-o", "json", stdin=b"b\n", code=4)
         same((done.summary()["acked"], done.summary()["failed"]), (0, 1))
         holds("the first failure", done.err)
         dev("resume", 2)

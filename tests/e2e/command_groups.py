@@ -66,7 +66,7 @@ def test_a_member_does_not_wait_for_ever():
     c.wait_for("it has the partition", lambda: any(m["partitions"] for m in members_of("held")))
     other.send_signal(signal.SIGSTOP)
     produce(t, b"a\n")
-    told = run("consume", t, "-g", "held", "--follow=false", "--patience", "3s", code=4)
+    told = run("consume", t, "-g", "held", "--follow=false", "--wait-timeout", "3s", code=4)
     holds(f"{t}/0 is at 0 of 1", told.err)
     other.send_signal(signal.SIGCONT)
     other.send_signal(signal.SIGINT)

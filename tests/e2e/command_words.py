@@ -28,7 +28,7 @@ def test_every_form_of_every_command():
         ["dev", "up", "--dir", k.dir], ["topic", "set", t, "retention.ms=-1"],
         ["topic", "add-partitions", t, "-p", "2"], ["topic", "trim", t, "--before", "0", "--yes"],
         ["bench", "produce", "-t", t, "--duration", "100ms", "--size", "10"],
-        ["bench", "consume", "-t", topic()], ["cluster", "init"], ["cluster", "found"],
+        ["bench", "consume", "-t", topic()], ["cluster", "init"],
         ["bench", "latency", "-t", topic(), "--duration", "100ms", "--rate", "100"],
     ]
     for words in commands:
@@ -132,7 +132,7 @@ def test_wrong_words_are_named():
             (["produce", "x", "-p", "-1"], "at least 0"),
             (["consume", "x", "-n", "-1"], "at least 0"),
             (["consume", "x", "--wait-timeout", "0"], "at least"),
-            (["consume", "x", "--patience", "0"], "at least"),
+            (["consume", "x", "--wait-timeout", "0"], "at least"),
             (["tail", "x", "--follow=maybe"], "true or false"),
             (["status", "nowhere"], "HOST:PORT"), (["status", "--all", "127.0.0.1:1"], "cannot be"),
             (["events", "nowhere"], "HOST:PORT"), (["events", "--follow", "-o", "json"], "jsonl"),
@@ -145,8 +145,7 @@ def test_wrong_words_are_named():
         holds("error[invalid-argument]", done.err)
         holds(part, done.err)
         same(done.out, b"", "data on stdout, the rest on stderr")
-    for verb in ("init", "found"):
-        holds("list every initial broker", run("cluster", verb, servers=False, code=2).err)
+    holds("list every initial broker", run("cluster", "init", servers=False, code=2).err)
 
 
 def test_no_control_character_reaches_a_terminal():
@@ -180,7 +179,6 @@ def test_help_explains_everything():
             holds(part.split("\n")[0], re.sub(r"\s+", " ", text))
         c.require(max(map(len, text.splitlines())) <= 120, f"{words}: help is too wide")
     holds("topic create", run("help", "topic").out.decode())
-    same(run("help", "cluster", "found").out, run("help", "cluster", "init").out)
 
 
 def test_log_verify_and_dump():

@@ -75,7 +75,7 @@ class Daemons(c.Cluster):
     def initialize(self):
         c.wait_for("all brokers respond", lambda: all(map(self.state, self.processes)),
                    quietly=True)
-        self.on_cluster("cluster", "found")
+        self.on_cluster("cluster", "init")
         self.wait_healthy()
 
     def produce(self, topic, data, *flags):

@@ -64,7 +64,7 @@ def test_failed_flush_is_never_acknowledged():
         k.produced(k.start_produce("t", k.path("first"), "-p", "0"))
         for failpoint in ("journal-flush", "journal-write"):
             ask_for(k, 1, failpoint, "EIO")
-            producer = k.start_produce("t", k.path("second"), "-p", "0", "--patience", "10s")
+            producer = k.start_produce("t", k.path("second"), "-p", "0", "--wait-timeout", "10s")
             c.wait_for(f"EIO at {failpoint} ends the broker", lambda: is_gone(k, 1))
             c.require(happened(k), "it ended by something else")
             k.produced(producer, code=4)

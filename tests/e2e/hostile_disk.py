@@ -207,7 +207,7 @@ def test_full_disks_are_made_room_on():
         for topic in ("old", "new"):
             k.on_cluster("topic", "create", topic, "-p", "1")
         k.produced(k.start_produce("old", k.corpus(32), "-z", "none"))
-        producer = k.start_produce("new", k.corpus(256), "-z", "none", "--patience", "10m")
+        producer = k.start_produce("new", k.corpus(256), "-z", "none", "--wait-timeout", "10m")
         end = comes_to_rest(k, "new")
         k.on_cluster("topic", "delete", "old")
         end = comes_to_rest(k, "new", end)
@@ -268,7 +268,7 @@ def test_produce_can_be_interrupted():
             out.write(b"x" * 900_000 + b"\n")
         with open(disk.k.path("few"), "rb") as lines:
             waiting = subprocess.Popen(
-                [disk.k.tool, "-s", disk.here, "produce", "t", "-z", "none", "--patience", "10m"],
+                [disk.k.tool, "-s", disk.here, "produce", "t", "-z", "none", "--wait-timeout", "10m"],
                 env=disk.k.env, stdin=lines, stderr=subprocess.PIPE)
         c.wait_for("it has read its input", lambda: processes.input_offset(waiting.pid) > 900_000)
         began = time.monotonic()

@@ -74,7 +74,7 @@ def test_isolated_leader_acknowledges_nothing(k, records):
     old = k.leader(load.TOPIC)
     k.net.isolate(old)
     none_succeeds_alone(k, old,
-                        ("produce", load.TOPIC, "-p", "0", "--patience", "2s"),
+                        ("produce", load.TOPIC, "-p", "0", "--wait-timeout", "2s"),
                         ("consume", load.TOPIC, "-p", "0", "--from", "start", "--to", "end"))
     new_leader(k, old)
     records.flows("the others acknowledge")

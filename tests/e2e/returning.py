@@ -107,7 +107,7 @@ def test_wiped_disks_decide_nothing():
         k.dev("wipe", wiped)
         with waking(k, late, wiped):
             c.wait_for("both run", lambda: state(k, k.server(late)) and state(k, k.server(wiped)))
-            produce(k, "t", b"nobody has it\n", "--patience", PATIENCE, code=4)
+            produce(k, "t", b"nobody has it\n", "--wait-timeout", PATIENCE, code=4)
             k.on_cluster("health", code=10)
             for broker in (late, wiped):
                 told = k.counters(broker)
@@ -124,7 +124,7 @@ def test_wiped_disks_decide_nothing():
             c.wait_for("all wait", lambda: all(blank()))
             k.on_cluster("--timeout", "1s", "topic", "create", "t", code=4)
             c.require(all(blank()), "somebody founded something")
-        k.run("cluster", "found", "-s", k.servers)
+        k.run("cluster", "init", "-s", k.servers)
         c.require(k.topics(1) == [], "there were topics already")
 
 

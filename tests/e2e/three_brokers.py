@@ -218,7 +218,7 @@ def test_clients_of_brokers_that_never_return_come_to_an_end():
         k.on_cluster("topic", "create", "t", "-r", "3")
         source = k.path("lines")
         count = flow.lines_of_a_kibibyte(source, 20)
-        patience = ("--patience", "10s")
+        patience = ("--wait-timeout", "10s")
         first = k.path("first")
         flow.lines_of_a_kibibyte(first, 8)
         k.produced(k.start_produce("t", first))

@@ -133,16 +133,11 @@ TEST(CommandParser, TakesOnlyGlobalOptionsFromTheProfile) {
   EXPECT_THAT(invocation.error().text, HasSubstr("fix or delete /p"));
 }
 
-TEST(CommandParser, AcceptsClusterFoundForClusterInit) {
-  for (const char* verb : {"init", "found"}) {
-    const auto invocation = parse({"cluster", verb, "-s", "a:1"});
-    ASSERT_TRUE(invocation.ok()) << invocation.error().text;
-    EXPECT_EQ(invocation->command->path, "cluster init");
-  }
+TEST(CommandParser, RefusesAnEmptyWord) {
   EXPECT_THAT(failure({""}), HasSubstr("unknown command"));
 }
 
-TEST(CommandParser, AcceptsPatienceForWaitTimeout) {
+TEST(CommandParser, CommandsThatWaitTakeAWaitTimeout) {
   const std::vector<std::vector<std::string>> lines = {{"produce", "t"},
                                                        {"consume", "t"},
                                                        {"cat", "t"},
@@ -152,25 +147,21 @@ TEST(CommandParser, AcceptsPatienceForWaitTimeout) {
                                                        {"partition", "move", "t/0"},
                                                        {"restore", "force"}};
   for (const auto& line : lines) {
-    for (const char* flag : {"--wait-timeout", "--patience"}) {
-      auto arguments = line;
-      arguments.push_back(flag);
-      arguments.push_back("7");
-      const auto invocation = parse(arguments);
-      ASSERT_TRUE(invocation.ok()) << invocation.error().text;
-      EXPECT_EQ(invocation->values.duration("wait-timeout").count(), 7000);
-      EXPECT_EQ(invocation->values.origin("wait-timeout"), Origin::kFlag);
-    }
+    auto arguments = line;
+    arguments.push_back("--wait-timeout");
+    arguments.push_back("7");
+    const auto invocation = parse(arguments);
+    ASSERT_TRUE(invocation.ok()) << invocation.error().text;
+    EXPECT_EQ(invocation->values.duration("wait-timeout").count(), 7000);
+    EXPECT_EQ(invocation->values.origin("wait-timeout"), Origin::kFlag);
   }
-  EXPECT_THAT(failure({"cat", "t", "--patience=1", "--wait-timeout=2"}),
-              HasSubstr("--wait-timeout"));
 }
 
 TEST(CommandTable, HelpGivesTheUnitOfABareDuration) {
   const auto help = [](const char* name) {
     return command_help(*parse({name, "-h"})->command, 400);
   };
-  EXPECT_THAT(help("produce"), HasSubstr("a bare number is in seconds; alias: --patience"));
+  EXPECT_THAT(help("produce"), HasSubstr("a bare number is in seconds"));
   EXPECT_THAT(help("top"), HasSubstr("refreshes; a bare number is in milliseconds"));
 }
 

@@ -79,8 +79,7 @@ class PartialLine {
   const Option* find_option(const std::string& word) const {
     const std::string name = word.substr(0, word.find('='));
     for (const Option* option : all_options()) {
-      if (name == "--" + option->name || (!option->alias.empty() && name == "--" + option->alias) ||
-          (option->flag != 0 && word[1] == option->flag))
+      if (name == "--" + option->name || (option->flag != 0 && word[1] == option->flag))
         return option;
     }
     return nullptr;
@@ -91,7 +90,6 @@ class PartialLine {
     for (const Option* option : all_options()) {
       if (option->hidden) continue;
       candidates.words.push_back({"--" + option->name, option->help});
-      if (!option->alias.empty()) candidates.words.push_back({"--" + option->alias, option->help});
       if (option->flag != 0) candidates.words.push_back({{'-', option->flag}, option->help});
     }
     return candidates;

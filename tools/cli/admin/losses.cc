@@ -314,8 +314,7 @@ std::vector<Command> loss_commands() {
        .fallback = "30s",
        .min = 1,
        .max = 86400000,
-       .help = "stop waiting after this long without progress",
-       .alias = "patience"}};
+       .help = "stop waiting after this long without progress"}};
   return {
       {.path = "restore plan",
        .summary =

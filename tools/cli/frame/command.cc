@@ -396,7 +396,6 @@ std::string options_text(OptionTable table, size_t width) {
       option.help += "; a bare number is in ";
       option.help += unit == "ms" ? "milliseconds" : unit == "s" ? "seconds" : unit.c_str();
     }
-    if (!option.alias.empty()) option.help += "; alias: --" + option.alias;
   }
   return option_help(table, width);
 }
@@ -432,7 +431,6 @@ std::string command_help(const Command& command, size_t width) {
   }
   std::string out = use + " [options]\n";
   out += "  " + wrapped(command.summary, width - 2, 2) + "\n";
-  if (!command.alias.empty()) out += "  alias: strandlog " + command.alias + "\n";
   if (!about.empty()) out += "\n" + about;
   if (!command.options.empty()) out += "\noptions\n" + options_text(command.options, width);
   out += "\nglobal options\n" + options_text(global_options(), width);

@@ -40,7 +40,6 @@ struct Command {
   /// What its exit codes mean; those that every command has are added by the help.
   ExitMeanings exits = {};
   Handler handler = nullptr;
-  std::string alias = {};              ///< an older path with the same first word that still works
   bool is_dry_run_by_default = false;  ///< commands() sets it for those with --yes
 };
 

@@ -77,7 +77,7 @@ std::string first_words(const std::vector<std::string>& words, size_t count) {
 
 const Command* command_at(const std::string& path) {
   for (const auto& command : commands())
-    if (command.path == path || (!path.empty() && command.alias == path)) return &command;
+    if (command.path == path) return &command;
   return nullptr;
 }
 
@@ -141,12 +141,11 @@ std::vector<std::string> next_words(const std::string& start) {
   const std::string prefix = start.empty() ? "" : start + " ";
   std::vector<std::string> words;
   for (const Command& command : commands()) {
-    for (const std::string& path : {command.path, command.alias}) {
-      if (path.empty() || !path.starts_with(prefix)) continue;
-      const std::string word =
-          path.substr(prefix.size(), path.find(' ', prefix.size()) - prefix.size());
-      if (std::ranges::count(words, word) == 0) words.push_back(word);
-    }
+    const std::string& path = command.path;
+    if (!path.starts_with(prefix)) continue;
+    const std::string word =
+        path.substr(prefix.size(), path.find(' ', prefix.size()) - prefix.size());
+    if (std::ranges::count(words, word) == 0) words.push_back(word);
   }
   return words;
 }

@@ -14,8 +14,7 @@ OptionTable waiting_options(const std::string& help) {
            .fallback = "10m",
            .min = 1,
            .max = 86400000,
-           .help = "stop waiting after this long without progress",
-           .alias = "patience"}};
+           .help = "stop waiting after this long without progress"}};
 }
 
 Result<void> wait_until_done(const Invocation& invocation,

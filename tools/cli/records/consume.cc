@@ -182,8 +182,7 @@ OptionTable reading_options() {
                      .min = 1,
                      .max = 86400000,
                      .help = "when reading up to an end position, fail if no record arrives for "
-                             "this long; with -g the default is 60s",
-                     .alias = "patience"}});
+                             "this long; with -g the default is 60s"}});
 }
 
 }  // namespace

@@ -413,8 +413,7 @@ std::vector<Command> replay_commands() {
        .fallback = "30s",
        .min = 1,
        .max = 86400000,
-       .help = "fail if no record arrives for this long",
-       .alias = "patience"},
+       .help = "fail if no record arrives for this long"},
       {.name = "retarget",
        .type = OptionType::kBool,
        .help = "with --name: resume from the saved position, although the last run wrote somewhere "
