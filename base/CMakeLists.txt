@@ -22,6 +22,6 @@ strandlog_library(base
     usable_cores.cc
   DEPS Threads::Threads
   PRIVATE_DEPS fmt::fmt spdlog::spdlog PkgConfig::STRANDLOG_LZ4 PkgConfig::STRANDLOG_ZSTD ZLIB::ZLIB Snappy::snappy
-    Boost::program_options)
+    Boost::program_options PkgConfig::STRANDLOG_ICU)
 
 add_subdirectory(security)

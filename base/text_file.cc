@@ -1,5 +1,7 @@
 #include "base/text_file.h"
 
+#include <unicode/ucnv.h>
+#include <unicode/unistr.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -8,99 +10,95 @@
 #include <cstdio>
 #include <memory>
 #include <system_error>
+#include <utility>
 
 #include "base/printable.h"
 
 namespace strandlog {
-namespace {
-constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
 
-bool is_ascii_text(char c) { return (c >= ' ' && c <= '~') || c == '\t' || c == '\r' || c == '\n'; }
-}  // namespace
+std::string_view marked_encoding(std::string_view start) {
+  UErrorCode error = U_ZERO_ERROR;
+  const char* name = ucnv_detectUnicodeSignature(
+      start.data(), static_cast<int32_t>(std::min<size_t>(start.size(), 4)), nullptr, &error);
+  // The mark of UTF-7 is ordinary text, with which a password may begin.
+  return name == nullptr || name == std::string_view("UTF-7") ? "" : name;
+}
 
-TextEncoding detect_encoding(std::string_view start) {
-  using namespace std::string_view_literals;
-  if (start.starts_with("\xff\xfe\0\0"sv) || start.starts_with("\0\0\xfe\xff"sv)) {
-    return TextEncoding::kUtf32;
+/// ICU's conversion of one stream to UTF-8.
+class TextDecoder::Converter {
+ public:
+  explicit Converter(std::string_view encoding) : encoding_(encoding) {
+    UErrorCode error = U_ZERO_ERROR;
+    icu_.adoptInstead(ucnv_open(encoding_.c_str(), &error));
+    ucnv_setToUCallBack(icu_.getAlias(), UCNV_TO_U_CALLBACK_STOP, nullptr, nullptr, nullptr,
+                        &error);
+    CHECK(U_SUCCESS(error));
   }
-  if (start.starts_with(kUtf8Mark)) return TextEncoding::kUtf8WithMark;
-  if (start.starts_with("\xff\xfe")) return TextEncoding::kUtf16Little;
-  if (start.starts_with("\xfe\xff")) return TextEncoding::kUtf16Big;
-  if (start.size() < 4) return TextEncoding::kPlain;
-  auto has_ascii_at = [&](size_t at) {
-    return is_ascii_text(start[at]) && is_ascii_text(start[at + 2]) && start[1 - at] == 0 &&
-           start[3 - at] == 0;
+
+  const std::string& encoding() const { return encoding_; }
+
+  /// False if it has stopped at invalid bytes. `text` gets the whole characters before them.
+  bool convert(std::string_view bytes, bool is_last, std::string& text) {
+    std::u16string units(2 * bytes.size() + 2, 0);
+    const char* source = bytes.data();
+    UChar* end = units.data();
+    UErrorCode error = U_ZERO_ERROR;
+    ucnv_toUnicode(icu_.getAlias(), &end, end + units.size(), &source, source + bytes.size(),
+                   nullptr, static_cast<UBool>(is_last), &error);
+    icu::UnicodeString(0, units.data(), static_cast<int32_t>(end - units.data()))
+        .toUTF8String(text);
+    return U_SUCCESS(error) != 0;
+  }
+
+ private:
+  const std::string encoding_;
+  icu::LocalUConverterPointer icu_;
+};
+
+TextDecoder::TextDecoder() = default;
+TextDecoder::~TextDecoder() = default;
+
+Result<void> TextDecoder::append_lines(std::string_view text, std::string& out) {
+  constexpr std::string_view kMark = "\ufeff";
+  const auto is_special = [this](char byte) {
+    return byte == '\n' || byte == '\r' || (byte == '\0' && !has_mark_);
   };
-  if (has_ascii_at(0)) return TextEncoding::kUtf16Little;
-  return has_ascii_at(1) ? TextEncoding::kUtf16Big : TextEncoding::kPlain;
-}
-
-void TextDecoder::put(char byte, std::string& out) {
-  const bool is_second_of_crlf = byte == '\n' && is_after_return_;
-  is_after_return_ = byte == '\r';
-  if (is_second_of_crlf) return;
-  out.push_back(is_after_return_ ? '\n' : byte);
-  ++line_bytes_;
-  // Files that were joined have a mark at the start of each.
-  const bool is_mark = line_bytes_ == kUtf8Mark.size() && out.ends_with(kUtf8Mark);
-  if (is_mark) out.resize(out.size() - kUtf8Mark.size());
-  if (!is_mark && out.back() == '\n') ++line_;
-  if (is_mark || out.back() == '\n') line_bytes_ = 0;
-}
-
-void TextDecoder::put_code_point(uint32_t code_point, std::string& out) {
-  if (code_point < 0x80) return put(static_cast<char>(code_point), out);
-  constexpr std::array<uint32_t, 4> kLeadBits = {0, 0xc0, 0xe0, 0xf0};
-  size_t following = code_point < 0x800 ? 1 : code_point < 0x10000 ? 2 : 3;
-  put(static_cast<char>(kLeadBits.at(following) | code_point >> (6 * following)), out);
-  while (following-- > 0)
-    put(static_cast<char>(0x80 | (code_point >> (6 * following) & 0x3f)), out);
-}
-
-Result<void> TextDecoder::decode_utf16(bool is_last, std::string& out) {
-  const size_t low_byte = encoding_ == TextEncoding::kUtf16Little ? 0 : 1;
-  auto unit_at = [&](size_t at) {
-    return static_cast<uint32_t>(static_cast<uint8_t>(pending_[at + low_byte]) |
-                                 static_cast<uint8_t>(pending_[at + 1 - low_byte]) << 8);
-  };
-  size_t at = 0;
-  bool is_valid = true;
-  while (is_valid && pending_.size() - at >= 2) {
-    const uint32_t unit = unit_at(at);
-    if (unit < 0xd800 || unit > 0xdfff) {
-      put_code_point(unit, out);
-      at += 2;
-      continue;
+  while (!text.empty()) {
+    if (std::exchange(is_after_return_, false) && text.front() == '\n') text.remove_prefix(1);
+    // Files that were joined have a mark at the start of each.
+    while (is_line_start_ && text.starts_with(kMark)) text.remove_prefix(kMark.size());
+    const auto length = static_cast<size_t>(std::ranges::find_if(text, is_special) - text.begin());
+    out.append(text.substr(0, length));
+    is_line_start_ &= length == 0;
+    if (length == text.size()) break;
+    if (text[length] == '\0') {
+      return Error{Code::kInvalidArgument,
+                   "line " + std::to_string(line_) + " has a NUL byte; save the file as UTF-8"};
     }
-    if (pending_.size() - at < 4) break;
-    const uint32_t second = unit_at(at + 2);
-    is_valid = unit < 0xdc00 && second >= 0xdc00 && second <= 0xdfff;
-    if (is_valid) put_code_point(0x10000 + ((unit - 0xd800) << 10) + (second - 0xdc00), out);
-    at += 4;
+    out.push_back('\n');
+    ++line_;
+    is_line_start_ = true;
+    is_after_return_ = text[length] == '\r';
+    text.remove_prefix(length + 1);
   }
-  pending_.erase(0, at);
-  if (is_valid && (!is_last || pending_.empty())) return {};
-  return Error{Code::kInvalidArgument, "line " + std::to_string(line_) + " is not valid UTF-16"};
+  return {};
 }
 
 Result<void> TextDecoder::decode(std::string_view bytes, bool is_last, std::string& out) {
-  pending_.append(bytes);
-  if (!encoding_) {
-    // A short line that a person has typed must not wait for more.
-    const bool is_short_line = pending_.size() >= 2 && pending_.back() == '\n' &&
-                               std::all_of(pending_.begin(), pending_.end(), is_ascii_text);
-    if (pending_.size() < 4 && !is_last && !is_short_line) return {};
-    encoding_ = detect_encoding(pending_);
+  if (!converter_) {
+    bytes = start_.append(bytes);
+    // No mark has a line end, so a short line that a person has typed need not wait for more.
+    if (bytes.size() < 4 && !is_last && !bytes.ends_with('\n')) return {};
+    const std::string_view marked = marked_encoding(bytes);
+    has_mark_ = !marked.empty();
+    converter_ = std::make_unique<Converter>(has_mark_ ? marked : "UTF-8");
   }
-  if (encoding_ == TextEncoding::kUtf32) {
-    return Error{Code::kInvalidArgument, "line 1 is UTF-32; save the file as UTF-8"};
-  }
-  if (encoding_ == TextEncoding::kUtf16Little || encoding_ == TextEncoding::kUtf16Big) {
-    return decode_utf16(is_last, out);
-  }
-  for (const char byte : pending_) put(byte, out);
-  pending_.clear();
-  return {};
+  std::string text;
+  const bool is_valid = converter_->convert(bytes, is_last, text);
+  TRY(append_lines(text, out));
+  if (is_valid) return {};
+  return Error{Code::kInvalidArgument, "line " + std::to_string(line_) + " is not valid " +
+                                           converter_->encoding() + "; save the file as UTF-8"};
 }
 
 Result<std::string> read_text_file(const std::string& path, const std::string& what,
@@ -140,12 +138,10 @@ Result<std::string> read_password_file(const std::string& path, const std::strin
     return refused(": the file does not exist; give a path to a file");
   if (!text.ok() && ::access(path.c_str(), R_OK) != 0)
     return refused(": the file cannot be opened; check its permissions");
-  if (!text.ok())
-    return refused(": cannot read the file as text; give a path to a file in UTF-8 or UTF-16");
+  if (!text.ok()) return refused(": the file is not UTF-8 text; save the password as UTF-8");
   while (text->ends_with('\n')) text->pop_back();
-  // Clients send passwords in UTF-8, so another encoding would store one that nobody can type.
-  if (!is_utf8(*text) || text->find('\0') != std::string::npos)
-    return refused(": the file is not UTF-8; save it as UTF-8");
+  // Clients cannot send such a password.
+  if (text->find('\0') != std::string::npos) return refused(": the file has a NUL character");
   if (text->find('\n') != std::string::npos) return refused(": the file must have one line");
   return text;
 }

@@ -1,8 +1,8 @@
-// Text as editors and shells save it: byte-order marks, UTF-16, and CRLF or CR line ends.
+// Text files: UTF-8, or the encoding that a byte-order mark names, with any line ends.
 #pragma once
 
 #include <cstdint>
-#include <optional>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -10,28 +10,28 @@
 
 namespace strandlog {
 
-enum class TextEncoding { kPlain, kUtf8WithMark, kUtf16Little, kUtf16Big, kUtf32 };
+/// The encoding that the byte-order mark at the start names, such as "UTF-16LE". Empty without one.
+std::string_view marked_encoding(std::string_view start);
 
-/// By the byte-order mark, or by the zero bytes of UTF-16 that begins with two ASCII characters.
-/// Four bytes are enough.
-TextEncoding detect_encoding(std::string_view start);
-
-/// Turns a stream of such text into UTF-8 with "\n" line ends and no byte-order mark. Bytes of
-/// plain input that are not UTF-8 stay as they are.
+/// Turns a stream of such text into UTF-8 with "\n" line ends and no byte-order mark.
 class TextDecoder {
  public:
-  /// Appends what `bytes` complete to `out`, which must still hold the unfinished line. `is_last`:
-  /// nothing follows. kInvalidArgument, with the line, for UTF-32 and for invalid UTF-16.
+  TextDecoder();
+  ~TextDecoder();
+
+  /// Appends what `bytes` complete to `out`. `is_last`: nothing follows. kInvalidArgument, with the
+  /// line, for bytes that are invalid in the encoding, and for a NUL in text without a mark.
   Result<void> decode(std::string_view bytes, bool is_last, std::string& out);
 
  private:
-  Result<void> decode_utf16(bool is_last, std::string& out);
-  void put(char byte, std::string& out);
-  void put_code_point(uint32_t code_point, std::string& out);
+  class Converter;
 
-  std::optional<TextEncoding> encoding_;
-  std::string pending_;
-  size_t line_bytes_ = 0;
+  Result<void> append_lines(std::string_view text, std::string& out);
+
+  std::string start_;  ///< the first bytes, until they are enough for a mark
+  std::unique_ptr<Converter> converter_;
+  bool has_mark_ = false;
+  bool is_line_start_ = true;
   bool is_after_return_ = false;
   uint64_t line_ = 1;
 };

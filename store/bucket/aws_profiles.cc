@@ -1,7 +1,10 @@
 #include "store/bucket/aws_profiles.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cctype>
+#include <filesystem>
 
 #include "base/printable.h"
 #include "base/text_file.h"
@@ -56,11 +59,13 @@ AwsProfiles parse_aws_profiles(std::string_view text, AwsProfiles earlier) {
   return earlier;
 }
 
-AwsProfiles read_aws_profiles(const std::vector<std::string>& files) {
+Result<AwsProfiles> read_aws_profiles(const std::vector<std::string>& files) {
   AwsProfiles profiles;
   for (const std::string& file : files) {
-    if (const auto text = read_text_file(file, "an AWS file"); text.ok())
-      profiles = parse_aws_profiles(*text, std::move(profiles));
+    std::error_code ignored;
+    if (::access(file.c_str(), R_OK) != 0 || std::filesystem::is_directory(file, ignored)) continue;
+    ASSIGN(const std::string text, read_text_file(file, "the AWS file"));
+    profiles = parse_aws_profiles(text, std::move(profiles));
   }
   return profiles;
 }

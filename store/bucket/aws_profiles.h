@@ -22,8 +22,9 @@ std::string without_blanks(std::string_view text);
 
 /// Lines before the first section belong to "default". Later values replace earlier ones.
 AwsProfiles parse_aws_profiles(std::string_view text, AwsProfiles earlier = {});
-/// Skips the files that cannot be read, as the SDKs do.
-AwsProfiles read_aws_profiles(const std::vector<std::string>& files);
+/// Skips the files that cannot be opened, as the SDKs do. One that is not text is an error, because
+/// it may name the endpoint.
+Result<AwsProfiles> read_aws_profiles(const std::vector<std::string>& files);
 
 Result<S3Credentials> keys_of(AwsProfile profile);
 /// Those of "default" if the text lacks `profile` and `falls_back` is set.

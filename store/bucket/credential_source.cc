@@ -55,7 +55,7 @@ Result<S3Credentials> CredentialSource::load() {
            read_text_file(settings_.credentials_file, "the S3 credentials file"));
     return parse_s3_credentials(text, settings_.profile, !settings_.requires_profile);
   }
-  AwsProfiles profiles = read_aws_profiles(settings_.shared_files);
+  ASSIGN(AwsProfiles profiles, read_aws_profiles(settings_.shared_files));
   if (settings_.requires_profile) return from_profile(profiles, settings_.profile, 0);
   if (!settings_.environment.key_id.empty()) return settings_.environment;
   if (!settings_.token_file.empty())

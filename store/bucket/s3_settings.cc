@@ -70,7 +70,7 @@ Result<S3Settings> S3Settings::from(const OptionValues& values) {
     settings.shared_files = {variable("AWS_CONFIG_FILE", folder + "config"),
                              variable("AWS_SHARED_CREDENTIALS_FILE", folder + "credentials")};
   }
-  AwsProfiles profiles = read_aws_profiles(settings.shared_files);
+  ASSIGN(AwsProfiles profiles, read_aws_profiles(settings.shared_files));
   AwsProfile profile = profiles[settings.profile];
   profile.try_emplace("region", "us-east-1");
   settings.endpoint = option(

@@ -51,8 +51,8 @@ TEST(TextDecoder, GivesTheSameTextInEveryEncodingHoweverTheBytesArrive) {
       little += {static_cast<char>(unit & 0xff), static_cast<char>(unit >> 8)};
       big += {static_cast<char>(unit >> 8), static_cast<char>(unit & 0xff)};
     }
-    for (const std::string& bytes : {saved.utf8, "\xef\xbb\xbf" + saved.utf8, little, big,
-                                     "\xff\xfe" + little, "\xfe\xff" + big}) {
+    for (const std::string& bytes :
+         {saved.utf8, "\xef\xbb\xbf" + saved.utf8, "\xff\xfe" + little, "\xfe\xff" + big}) {
       ASSERT_EQ(decoded_in_pieces(bytes, dice), expected) << "seed " << seed;
     }
   }
@@ -60,10 +60,26 @@ TEST(TextDecoder, GivesTheSameTextInEveryEncodingHoweverTheBytesArrive) {
 
 TEST(TextDecoder, NamesTheLineOfWhatItCannotDecode) {
   Dice dice(1);
-  EXPECT_EQ(decoded_in_pieces("\xff\xfex\0\n\0\0\xd8y\0"s, dice), "line 2 is not valid UTF-16");
-  EXPECT_EQ(decoded_in_pieces("\xff\xfex\0y"s, dice), "line 1 is not valid UTF-16");
-  EXPECT_EQ(decoded_in_pieces("\xff\xfe\0\0x\0\0\0"s, dice),
-            "line 1 is UTF-32; save the file as UTF-8");
+  const auto expect_refused = [&](const std::string& bytes, const std::string& why) {
+    for (int split = 0; split < 20; ++split)
+      EXPECT_EQ(decoded_in_pieces(bytes, dice), why + "; save the file as UTF-8");
+  };
+  expect_refused("\xff\xfex\0\n\0\0\xd8y\0"s, "line 2 is not valid UTF-16LE");
+  expect_refused("\xff\xfex\0y"s, "line 1 is not valid UTF-16LE");
+  expect_refused("k=v\r\n\r# gr\xfcn\n", "line 3 is not valid UTF-8");
+  expect_refused("k=v\n\xe2\x82", "line 2 is not valid UTF-8");
+  expect_refused("k\0=\0v\0\n\0"s, "line 1 has a NUL byte");
+  std::string long_text, out;
+  for (int line = 0; line < 5000; ++line) long_text += "k\0\n\0"s;
+  EXPECT_EQ(TextDecoder().decode("\xff\xfe" + long_text + "\0\xdck\0"s, true, out).error().text,
+            "line 5001 is not valid UTF-16LE; save the file as UTF-8");
+}
+
+TEST(TextDecoder, TakesOnlyBytesThatAreNoTextForAMark) {
+  Dice dice(1);
+  EXPECT_EQ(decoded_in_pieces("\xff\xfe\0\0x\0\0\0"s, dice), "x");
+  EXPECT_EQ(decoded_in_pieces("+/v8-password", dice), "+/v8-password");
+  EXPECT_EQ(decoded_in_pieces("", dice), "");
 }
 
 TEST(TextDecoder, RemovesTheMarkOfEachJoinedFile) {

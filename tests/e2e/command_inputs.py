@@ -13,7 +13,7 @@ pytestmark = pytest.mark.usefixtures("command_cluster")
 def saved_forms(text):
     """The same text as editors and shells save it."""
     crlf = text.replace("\n", "\r\n")
-    return [text.encode(), crlf.encode("utf-8-sig"), crlf.encode("utf-16"), text.encode("utf-16-be"),
+    return [text.encode(), crlf.encode("utf-8-sig"), crlf.encode("utf-16"), ("\ufeff" + text).encode("utf-16-be"),
             text.replace("\n", "\r").encode()]
 
 
@@ -34,6 +34,16 @@ def test_keyed_lines_are_read_as_text_or_warned_of():
         same((pairs(name), "warning" in done.err), ([("anna", "größe"), ("bob", None)], False))
         warned = run("produce", name, "-K", ":", stdin=data).err
         same("warning: line 1" in warned and "--text" in warned, number > 0, warned)
+
+
+def test_text_without_a_mark_must_be_utf8():
+    for data, line in (("a\nb\ngrün\nc\n".encode("cp1252"), 3), ("a\nb\n".encode("utf-16-le"), 1)):
+        name = topic()
+        holds(f"line {line} ", run("produce", name, "--text", stdin=data, code=2).err)
+        same([value for _, value in pairs(name)], ["a", "b"][:line - 1])
+        name = topic()
+        run("produce", name, stdin=data)
+        same(run("cat", name).out.rstrip(b"\n"), data.rstrip(b"\n"))
 
 
 def test_json_lines_are_read_as_text():

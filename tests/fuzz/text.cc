@@ -12,10 +12,7 @@ void check_decoder(std::string_view text) {
   std::string whole;
   const bool is_valid = TextDecoder().decode(text, true, whole).ok();
   CHECK(whole.find('\r') == std::string::npos);
-  const TextEncoding encoding = detect_encoding(text);
-  if (encoding == TextEncoding::kUtf16Little || encoding == TextEncoding::kUtf16Big) {
-    CHECK(is_utf8(whole));
-  }
+  CHECK(is_utf8(whole));
   TextDecoder decoder;
   std::string bytewise;
   bool is_valid_so_far = true;

@@ -146,6 +146,11 @@ TEST(Bucket, NestedSettingsOfAProfileBelongToTheirService) {
   EXPECT_EQ(settings_of(chosen).endpoint, "http://s3");
   EXPECT_EQ(settings_of(chosen).token_service, "http://sts");
   EXPECT_EQ(settings_of(chosen + "ignore_configured_endpoint_urls = true").endpoint, "");
+
+  std::ofstream(path) << chosen << "# gr\xfcn\n";
+  EXPECT_FALSE(S3Settings::from(parse_options(s3_options(), {}).value()).ok())
+      << "without the file, requests would go to Amazon";
+  std::filesystem::remove(path);
   unsetenv("AWS_CONFIG_FILE");
 }
 

@@ -13,13 +13,11 @@ void InputWarnings::warn(Kind kind, uint64_t number, const std::string& text) {
 }
 
 void InputWarnings::check_bytes(uint64_t number, std::string_view line) {
-  const TextEncoding encoding = number == 1 ? detect_encoding(line) : TextEncoding::kPlain;
-  if (encoding == TextEncoding::kUtf8WithMark) {
+  const std::string encoding(number == 1 ? marked_encoding(line) : "");
+  if (!encoding.empty()) {
     warn(Kind::kEncoding, number,
-         "begins with a byte-order mark, which is sent as part of the record; --text removes it");
-  } else if (encoding != TextEncoding::kPlain) {
-    warn(Kind::kEncoding, number,
-         "looks like UTF-16 or UTF-32, and its bytes are sent unchanged; --text converts UTF-16");
+         "begins with the byte-order mark of " + encoding +
+             ", and its bytes are sent unchanged; --text removes the mark and sends UTF-8");
   }
   // A file with CR line ends is one long line.
   const bool has_return =

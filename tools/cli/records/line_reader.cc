@@ -28,6 +28,7 @@ Result<LineReader::Next> LineReader::next(int wait_ms) {
       return Next::kLine;
     }
     scanned_ = end_;
+    TRY(decoded_);
     if (at_end_) {
       if (begin_ == end_) return Next::kEnd;
       line_ = std::string_view(buffer_).substr(begin_, end_ - begin_);
@@ -64,7 +65,7 @@ Result<LineReader::Next> LineReader::fill(int wait_ms) {
   }
   const std::string undecoded = buffer_.substr(end_, static_cast<size_t>(count));
   buffer_.resize(end_);
-  TRY(decoder_->decode(undecoded, at_end_, buffer_));
+  decoded_ = decoder_->decode(undecoded, at_end_, buffer_);
   end_ = buffer_.size();
   return Next::kLine;
 }

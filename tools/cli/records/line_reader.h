@@ -31,6 +31,7 @@ class LineReader {
   int descriptor_;
   size_t max_line_;
   std::optional<TextDecoder> decoder_;
+  Result<void> decoded_;  ///< an error waits for the lines before it
   std::string buffer_;
   size_t begin_ = 0;    ///< of the bytes not yet handed out
   size_t scanned_ = 0;  ///< no '\n' in [begin_, scanned_)

@@ -413,9 +413,9 @@ std::vector<Command> produce_commands() {
                    {.name = "text",
                     .type = OptionType::kBool,
                     .help =
-                        "read lines as a text file: remove a byte-order mark, convert UTF-16 to "
-                        "UTF-8, and accept CRLF and CR line ends (always on for jsonl); without "
-                        "it, every byte before a newline is sent"},
+                        "read lines as a text file: require UTF-8, or convert the encoding that a "
+                        "byte-order mark names, and accept CRLF and CR line ends (always on for "
+                        "jsonl); without it, every byte before a newline is sent"},
                    {.name = "ignore-partition",
                     .type = OptionType::kBool,
                     .help = "with jsonl, ignore each line's \"partition\" and choose by key"},
