@@ -591,7 +591,7 @@ def check_contents(k, appended, level):
 
 
 @pytest.mark.parametrize(
-    "path", sorted(glob.glob(f"{FIXTURES}/*.tar.xz")), ids=lambda path: os.path.basename(path).split(".")[0]
+    "path", sorted(glob.glob(f"{FIXTURES}/format-*")), ids=lambda path: os.path.basename(path).split(".")[0]
 )
 def test_opens(path):
     with Daemons() as k:
