@@ -47,7 +47,7 @@ def pytest_runtest_makereport(item, call):
     report = (yield).get_result()
     if report.skipped and not hasattr(report, "wasxfail") and os.environ.get("STRANDLOG_FORBID_SKIPS"):
         reason = report.longrepr[2]
-        if not reason.endswith((prerequisites.OTHER_PROCESSOR, prerequisites.NOT_IN_OLD_RELEASE)):
+        if not reason.endswith(prerequisites.OTHER_PROCESSOR):
             report.outcome, report.longrepr = "failed", f"{reason}, and STRANDLOG_FORBID_SKIPS is set"
     if report.failed and call.excinfo:
         item.stash[FAILURE] = call.excinfo.value

@@ -20,6 +20,7 @@ import ports
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BIN = os.environ.get("STRANDLOG_BIN", os.path.join(ROOT, "build"))
+MANUAL = os.environ.get("E2E_MANUAL", ROOT)  # the tree whose documented commands are run
 MEGABYTES = int(os.environ.get("E2E_MEGABYTES", "64"))
 SECONDS = float(os.environ.get("E2E_SECONDS", "15"))
 DEADLINE = 120.0

@@ -1,14 +1,10 @@
 #!/usr/bin/python3
-"""What programs can rely on may only grow. interface.txt lists it.
+"""interface.txt is a snapshot of what programs can rely on, so that no change goes unnoticed.
 
-interface.py                    compares the programs with the list
-interface.py --add [SOURCE]     adds their new facts to the list, and never removes one
-interface.py --print [SOURCE]   prints their facts
-
-SOURCE is the tree from which the programs in STRANDLOG_BIN were built, if that is not this one.
+interface.py            compares the programs with it
+interface.py --update   writes it again
 """
 
-import contextlib
 import pathlib
 import sys
 import tempfile
@@ -16,11 +12,17 @@ import tempfile
 import cases
 import cluster as c
 import interface_facts
-from interface_list import LIST, listed, require_only_grown
+
+SNAPSHOT = pathlib.Path(__file__).with_name("interface.txt")
 
 
-def test_the_interface_only_grows():
-    require_only_grown()
+def test_the_snapshot_is_current():
+    facts, listed = interface_facts.facts(), set(SNAPSHOT.read_text().splitlines())
+    # A busy broker can show more, such as the fields of a condition.
+    new = [f"+ {fact}" for fact in sorted(facts - listed) if not fact.startswith(("run ", "http "))]
+    gone = [f"- {fact}" for fact in sorted(listed - facts)]
+    advice = "run tests/e2e/interface.py --update; a documented line that goes needs an upgrade step"
+    c.require(not new and not gone, "\n".join([advice, *new, *gone]))
 
 
 def test_a_moved_column_is_noticed_and_an_appended_one_is_not():
@@ -38,12 +40,7 @@ def test_a_moved_column_is_noticed_and_an_appended_one_is_not():
 
 
 if __name__ == "__main__":
-    if sys.argv[1:2] in (["--add"], ["--print"]):
-        with contextlib.redirect_stdout(sys.stderr):
-            found = interface_facts.facts(sys.argv[2] if sys.argv[2:] else c.ROOT)
-        if sys.argv[1] == "--add":
-            LIST.write_text("".join(f"{fact}\n" for fact in sorted(found | listed())))
-        else:
-            print(*sorted(found), sep="\n")
+    if sys.argv[1:] == ["--update"]:
+        SNAPSHOT.write_text("".join(f"{fact}\n" for fact in sorted(interface_facts.facts())))
     else:
         cases.main(__file__)

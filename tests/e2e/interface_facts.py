@@ -222,8 +222,7 @@ def of_a_running_broker():
             yield f"strandlogd with {cause}: exit {done.returncode}"
 
 
-def facts(source):
+def facts():
     """Of the programs in STRANDLOG_BIN, and of their source tree."""
-    reference_sources.ROOT = pathlib.Path(source)
     kinds = (of_commands, of_settings, of_monitoring, of_kafka, of_helm, of_libraries, of_table_headers)
     return {fact for kind in (*kinds, of_a_running_broker) for fact in kind()}

@@ -37,7 +37,7 @@ def anchors(page):
 
 
 def shell_blocks(name):
-    return re.findall(r"^```sh\n(.*?)^```", (ROOT / name).read_text(), re.MULTILINE | re.DOTALL)
+    return re.findall(r"^```sh\n(.*?)^```", pathlib.Path(c.MANUAL, name).read_text(), re.M | re.S)
 
 
 def output_of(blocks):

@@ -9,7 +9,6 @@ import netns
 
 # Any other skip means that the machine is not set up, and STRANDLOG_FORBID_SKIPS makes it a failure.
 OTHER_PROCESSOR = "this is no x86-64 machine"
-NOT_IN_OLD_RELEASE = "the old release lacks this feature"
 
 
 def namespaces():

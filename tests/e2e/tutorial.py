@@ -57,7 +57,7 @@ def run_script(k, script):
 
 
 def follow(name):
-    page = pathlib.Path(c.ROOT, name).read_text()
+    page = pathlib.Path(c.MANUAL, name).read_text()
     steps = STEP.findall(page)
     c.require(any(expected for _, expected in steps), f"{name} shows no output")
     k = c.Cluster()  # only for its directory and environment: the page starts the brokers

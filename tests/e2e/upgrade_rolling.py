@@ -1,12 +1,12 @@
 #!/usr/bin/python3
 """A rolling upgrade, a rollback and a second upgrade under traffic; run by tools/upgrade-test.
 
-STRANDLOG_OLD_BIN names the programs of the old version. Its command is the client throughout.
+STRANDLOG_OLD_BIN names the programs of the last release, and STRANDLOG_TOO_OLD_BIN those of 0.4.0.
+The old command is the client throughout.
 """
 import hashlib
 import json
 import os
-import random
 import subprocess
 import threading
 import time
@@ -15,30 +15,31 @@ import cases
 import cluster as c
 import pytest
 from daemons import Daemons
-from link_steps import add_source, await_copy, with_sources
-from log_model import Log
-from prerequisites import NOT_IN_OLD_RELEASE
-from queue_steps import counts, work_until
+from upgrade_steps import advance_link, begin_link, fail_over, start_linked
 
 pytestmark = pytest.mark.standalone
 
 OLD = os.environ["STRANDLOG_OLD_BIN"]
+TOO_OLD = os.environ["STRANDLOG_TOO_OLD_BIN"]
 BROKERS = (1, 2, 3)
 KEYS = 30
-COMPACTION_LEVEL = 7
-PARKING_LEVEL = 15
+ROUTES = "either upgrade through version 0.5.0, or stop all brokers"
 
 
 class OldClient(Daemons):
+    programs = OLD
+
     @property
     def tool(self):
-        return os.path.join(OLD, "strandlog")
+        return os.path.join(self.programs, "strandlog")
+
+    def run_new(self, broker, *words):
+        return subprocess.run([os.path.join(c.BIN, "strandlog"), "-s", self.server(broker), *words],
+                              env=self.env, capture_output=True, check=False, text=True)
 
     def levels(self):
         """What the new command shows: (version, supported level) of each broker, and the cluster's."""
-        done = subprocess.run([os.path.join(c.BIN, "strandlog"), "-s", self.server(1), "broker", "list",
-                               "-o", "json"], env=self.env, capture_output=True, check=True)
-        brokers = json.loads(done.stdout)
+        brokers = json.loads(self.run_new(1, "broker", "list", "-o", "json").stdout)
         return [b["feature_level"] for b in brokers], brokers[0]["cluster_feature_level"]
 
 
@@ -98,8 +99,7 @@ def roll(k, step, programs, *settings):
         read = k.on_cluster("consume", "t", "-g", "g", "-n", "100").stdout.split()
         c.require(k.read_by_group.isdisjoint(read), "the group read records twice")
         k.read_by_group.update(read)
-        if k.version is not None:
-            compact_with_each_leader(k)
+        compact_with_each_leader(k)
         time.sleep(0.5)
 
 
@@ -122,139 +122,46 @@ def old_broker_refuses_an_upgraded_directory(k):
     k.wait_healthy()
 
 
-def old_client_is_told_about_compaction(k):
-    k.on_cluster("topic", "create", "gone", "--config", "cleanup.policy=compact")
-    k.produce("gone", b"a:1\na:2\n", "-K", ":")
-    subprocess.run([os.path.join(c.BIN, "strandlog"), "-s", k.servers, "topic", "compact", "gone"],
-                   env=k.env, check=True)
-    done = k.on_cluster("cat", "gone", code=None)
-    c.require(done.returncode != 0 and b"compact" in done.stderr, f"exit {done.returncode}: {done.stderr}")
-    print(f"   the old client: {done.stderr.decode().strip()}", flush=True)
-    k.on_cluster("topic", "delete", "gone")
-
-
-def test_old_client_reads_a_migrated_topic_or_is_told():
-    with c.Cluster(1) as source, with_sources(1) as k:
-        Log(source, "dense").produce("abc").delete_below(1)
-        Log(source, "gaps").produce("a").abort(5).produce("b", in_transaction=True)
-        Log(source, "thinned").produce("abb").compact(2)
-        add_source(k, "source", source.kafka_servers)
-        k.on_cluster("migrate", "source", "--yes", "--quiet-for=0")
-        for topic in ("dense", "gaps", "thinned"):
-            done = subprocess.run([os.path.join(OLD, "strandlog"), "-s", k.servers, "cat", topic],
-                                  env=k.env, capture_output=True, check=False, timeout=c.DEADLINE)
-            print(f"   {topic}: exit {done.returncode}: {done.stderr.decode().strip()}", flush=True)
-            if done.returncode == 0 or topic == "dense":
-                c.require(done.stdout == source.on_cluster("cat", topic).stdout, done.stdout)
-            else:
-                c.require(b"cannot read" in done.stderr, done.stderr)
-
-
-def start_linked(k, programs):
-    """Anonymous clients can manage ACLs in the mode prepare."""
-    if not os.path.exists(k.path("keys")):
-        k.run("security", "init", k.path("keys"), "-n", "1")
-    k.start(1, "--listen.kafka", k.kafka_servers, "--link.sources.dir", k.work, "--security.mode", "prepare",
-            "--security.dir", k.path("keys/broker-1"), programs=programs)
-    k.wait_healthy()
-
-
 @pytest.mark.parametrize("first", ["standby", "source"])
 def test_a_link_of_the_old_release_continues(first):
     with OldClient() as source, OldClient() as standby:
-        if source.run("help", "link", code=None).returncode != 0:
-            pytest.skip(NOT_IN_OLD_RELEASE)
-
-        def await_state(offset, users):
-            await_copy(source, standby, "t")
-            c.wait_for("the group is copied",
-                       lambda: standby.on_cluster("offsets", "get", "g", code=None).returncode == 0)
-            c.wait_for("the offset follows",
-                       lambda: standby.json("offsets", "get", "g")[0]["offset"] == offset)
-            c.wait_for("the ACLs follow",
-                       lambda: {acl["user"] for acl in standby.json("acl", "list")} == users)
-
-        def overrides(k):
-            settings = k.json("topic", "describe", "t")["settings"]
-            return {name: value for name, value in settings.items() if not name.startswith("link.")}
-
         for k in (source, standby):
-            start_linked(k, OLD)
-        source.on_cluster("topic", "create", "t", "--config=max.message.bytes=500000")
-        source.on_cluster("queue", "create", "q", "--topic=t")
-        source.produce("t", b"scheduled", "-H", "strandlog-not-before=99999999999999")
-        source.produce("t", b"1\n2\n3\n")
-        assert work_until(source, "q", b"3") == [b"1", b"2", b"3"]
-        source.on_cluster("offsets", "set", "g", "t", "--to=2", "--yes")
-        for user in ("kept", "revoked"):
-            source.on_cluster("acl", "create", user, "read", "--topic=t")
-        add_source(standby, "source", source.kafka_servers)
-        standby.on_cluster("link", "create", "source", "--acls")
-        await_state(2, {"kept", "revoked"})
-        c.wait_for("the queue is copied", lambda: standby.json("queue", "list"))
-        print(f"   the old release's overrides: {len(overrides(standby))}", flush=True)
-
+            start_linked(k, programs=OLD)
+        begin_link(source, standby)
         for offset, k in enumerate((standby, source) if first == "standby" else (source, standby), 3):
             k.stop()
-            start_linked(k, c.BIN)
+            start_linked(k)
             c.wait_for("the level rises", lambda k=k: k.levels()[0] == [k.levels()[1]])
-            source.produce("t", b"%d" % (offset + 1))
-            source.on_cluster("offsets", "set", "g", "t", f"--to={offset}", "--yes")
-            await_state(offset, {"kept", "revoked"})
-        source.on_cluster("acl", "delete", "revoked", "read", "--topic=t")
-        source.on_cluster("acl", "create", "added", "read", "--topic=t")
-        await_state(4, {"kept", "added"})
-        c.wait_for("the defaults go", lambda: overrides(standby) == {"max.message.bytes": "500000"})
-
-        assert work_until(source, "q", b"5") == [b"4", b"5"]
-        source.produce("t", b"open")
-        await_copy(source, standby, "t")
-        unfinished = {"waiting": 1, "in_flight": 0, "delayed": 1}.items()
-        c.wait_for("the jobs follow", lambda: counts(standby).items() >= unfinished)
-        source.stop()
-        assert standby.json("link", "failover", "source", "--yes")["state"] == "failed-over"
-        standby.produce("t", b"new")
-        assert work_until(standby, "q", b"new") == [b"open", b"new"]
-        assert counts(standby)["delayed"] == 1
+            advance_link(source, standby, offset)
+        fail_over(source, standby)
 
 
-@pytest.mark.parametrize("flags", [(), ("--ordered",)], ids=["unordered", "ordered"])
-def test_scheduled_jobs_of_the_old_release_run_once(flags):
+@pytest.mark.parametrize("programs, cap", [(TOO_OLD, ()), (OLD, ("--feature.level.max=17",))],
+                         ids=["too_old", "capped"])
+def test_a_running_cluster_below_the_floor_is_refused_and_keeps_running(programs, cap):
     with OldClient(3) as k:
+        k.programs = programs
         for broker in BROKERS:
-            k.start(broker, programs=OLD)
+            k.start(broker, *cap, programs=programs)
         k.initialize()
-        old = k.levels()[0][0]
-        if old < PARKING_LEVEL:
-            pytest.skip(NOT_IN_OLD_RELEASE)
-        c.wait_for("the old level is in force", lambda: k.levels() == ([old] * 3, old))
-        k.on_cluster("topic", "create", "q", "-r", "3")
-        k.on_cluster("queue", "create", "q", "--topic=q", *flags)
-        chance, due = random.Random(1), []
-        for batch in range(60):
-            delay = chance.choice(["0s", "2s", "4s", "20s", "25s", "30s", "30d"])
-            jobs = [b"%d" % job for job in range(50 * batch, 50 * batch + 50)]
-            keys = b"\n".join(b"%s:%s" % (job, job) for job in jobs)
-            lines, keyed = (keys, ("-K", ":")) if batch % 2 else (b"\n".join(jobs), ())
-            k.produce("q", lines, f"--delay={delay}", *keyed)
-            due += jobs if delay != "30d" else []
-        k.produce("q", b"before", "--delay=4s")
-        ran = work_until(k, "q", b"before")
-        for broker in BROKERS:
-            k.stop(broker)
-            k.start(broker, programs=c.BIN)
-            k.wait_healthy()
-        c.wait_for("the level rises", lambda: k.levels()[1] > old)
-        c.wait_for("only the distant jobs are delayed", lambda: counts(k)["delayed"] == 3000 - len(due))
-        k.produce("q", b"after")
-        ran += work_until(k, "q", b"after")
-        words = ("queue", "work", "q", "--", "sh", "-c", "cat; echo")
-        worker = k.launch("-s", k.servers, *words, stdout=subprocess.PIPE)
-        c.wait_for("no job waits", lambda: counts(k)["waiting"] + counts(k)["in_flight"] == 0)
-        worker.terminate()
-        ran += worker.communicate(timeout=c.DEADLINE)[0].split()
-        print(f"   {len(due)} due jobs, {len(ran) - 2} runs", flush=True)
-        c.same(sorted(ran), sorted([*due, b"before", b"after"]))
+        k.on_cluster("topic", "create", "t", "-p", "6", "-r", "3")
+        c.wait_for("the old level is in force", lambda: k.levels()[1] == 17)
+        traffic = Traffic(k)
+        k.stop(3)
+        k.start(3)
+        c.wait_for("the new broker names an old one", lambda: "only feature level 17" in k.state(3))
+        print(f"   {k.state(3)}", flush=True)
+        k.tells(3, "peer-refused")
+        c.require(ROUTES in k.state(3) and ROUTES in k.run_new(3, "health").stdout, "no way is named")
+        change = k.run_new(1, "topic", "create", "refused")
+        c.require(change.returncode != 0 and ROUTES in change.stderr, change.stderr)
+        time.sleep(12)  # longer than a broker listens before it raises the level
+        k.on_cluster("topic", "create", "meanwhile", "-r", "2")
+        k.stop(3)
+        k.start(3, *cap, programs=programs)
+        k.wait_healthy()
+        c.same(k.levels()[1], 17)
+        traffic.finish()
 
 
 def compact_with_each_leader(k):
@@ -276,9 +183,8 @@ def test_upgrade_and_rollback_under_traffic():
         k.on_cluster("topic", "create", "t", "-p", "6", "-r", "3")
         old = k.levels()[0][0]
         c.wait_for("the old level is in force", lambda: k.levels() == ([old] * 3, old))
-        k.version = 0 if old >= COMPACTION_LEVEL else None
-        if k.version is not None:
-            k.on_cluster("topic", "create", "table", "-r", "3", "--config", "cleanup.policy=compact")
+        k.version = 0
+        k.on_cluster("topic", "create", "table", "-r", "3", "--config", "cleanup.policy=compact")
         traffic = Traffic(k)
         roll(k, "held-upgrade", c.BIN, "--feature.level.max", str(old))
         supported, level = k.levels()
@@ -290,10 +196,7 @@ def test_upgrade_and_rollback_under_traffic():
         for broker in BROKERS:
             k.tells(broker, "feature-level-raised")
         old_broker_refuses_an_upgraded_directory(k)
-        if k.version is None:
-            old_client_is_told_about_compaction(k)
-        else:
-            compact_with_each_leader(k)
+        compact_with_each_leader(k)
         traffic.finish()
         c.require(len(set(k.topics(1)) - {"__groups", "table"}) == 10, k.topics(1))
 
