@@ -37,9 +37,9 @@ def test_keyed_lines_are_read_as_text_or_warned_of():
 
 
 def test_text_without_a_mark_must_be_utf8():
-    for data, line in (("a\nb\ngrün\nc\n".encode("cp1252"), 3), ("a\nb\n".encode("utf-16-le"), 1)):
+    for data, line, code in (("a\nb\ngrün\nc\n".encode("cp1252"), 3, 7), ("a\nb\n".encode("utf-16-le"), 1, 2)):
         name = topic()
-        holds(f"line {line} ", run("produce", name, "--text", stdin=data, code=2).err)
+        holds(f"line {line} ", run("produce", name, "--text", stdin=data, code=code).err)
         same([value for _, value in pairs(name)], ["a", "b"][:line - 1])
         name = topic()
         run("produce", name, stdin=data)

@@ -71,6 +71,7 @@ def test_each_refusal_names_its_cause():
             ("incomplete", chain[:-100]),
             ("PKCS #12", bytes(range(256))),
             ("is valid", good.der),
+            ("line 1 is not valid UTF-8", "# Zürich\n".encode("cp1252") + chain),
             ("is valid", chain.decode().replace("\n", " \r\n  ").encode("utf-16")),
         ):
             check(wanted, data, good.key_pem())

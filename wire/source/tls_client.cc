@@ -9,7 +9,6 @@
 
 #include "base/bytes.h"
 #include "base/option_types.h"
-#include "base/text_file.h"
 
 namespace strandlog::wire {
 namespace {
@@ -84,19 +83,21 @@ bool lacks_algorithm() {
 }
 
 Result<KeyStore> read_store(const SourceProfile::Material& material, bool needs_key) {
-  std::string bytes = material.text, text;
+  std::string bytes = material.text;
   if (bytes.empty()) {
     // A key that was pasted in place of its path must not appear in the error.
     if (material.path.find("-----") != std::string::npos)
       return Error{Code::kInvalidArgument, "a setting has PEM text instead of a path"};
     ASSIGN(bytes, read_tls_file(material.path));
   }
-  const std::string what = "cannot use " + (material.text.empty() ? material.path : "the PEM text");
+  const std::string name = material.text.empty() ? material.path : "the PEM text";
+  const std::string what = "cannot use " + name;
   if (bytes.starts_with("\xfe\xed\xfe\xed"))
     return Error{
         Code::kInvalidArgument,
         what + ": convert this JKS store with `keytool -importkeystore -deststoretype pkcs12`"};
-  const std::string pem = TextDecoder().decode(bytes, true, text).ok() ? rewrapped_pem(text) : "";
+  ASSIGN(const std::string text, decode_if_pem(name, bytes));
+  const std::string pem = rewrapped_pem(text);
   KeyStore store = pem.empty() ? read_pkcs12_store(bytes, material.password)
                                : read_pem_store(pem, material.password);
   const bool is_legacy = pem.empty() && lacks_algorithm();

@@ -37,10 +37,7 @@ Error unusable_file(const std::string& path, const std::string& why) {
 
 /// UTF-8 without blanks around the lines. Empty if the file has no PEM block.
 Result<std::string> pem_text_of(const std::string& path, const std::string& bytes) {
-  std::string text;
-  if (const auto decoded = TextDecoder().decode(bytes, true, text); !decoded.ok())
-    return unusable_file(path, decoded.error().text);
-  if (text.find("-----BEGIN") == std::string::npos) return std::string();
+  ASSIGN(const std::string text, decode_if_pem(path, bytes));
   std::string clean;
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);) {
@@ -114,6 +111,14 @@ Result<std::string> read_tls_file(const std::string& path) {
     return unusable_file(path, std::generic_category().message(errno));
   if (bytes.empty()) return unusable_file(path, "it is empty");
   return bytes;
+}
+
+Result<std::string> decode_if_pem(const std::string& name, const std::string& bytes) {
+  std::string text;
+  const auto decoded = TextDecoder().decode(bytes, true, text);
+  if ((text + bytes).find("-----BEGIN") == std::string::npos) return std::string();
+  if (!decoded.ok()) return unusable_file(name, decoded.error().text);
+  return text;
 }
 
 Result<Certificates> read_certificates(const std::string& path) {

@@ -17,6 +17,8 @@ using Certificates = std::vector<std::shared_ptr<x509_st>>;
 
 /// The bytes of a file of at most 4 MiB.
 Result<std::string> read_tls_file(const std::string& path);
+/// The text of a file that has a PEM block. Empty for any other, such as DER or PKCS #12.
+Result<std::string> decode_if_pem(const std::string& name, const std::string& bytes);
 /// At least one, from PEM in any text encoding, or from DER.
 Result<Certificates> read_certificates(const std::string& path);
 /// From PEM or DER. `password_path` names a file of one line; it is empty for an unencrypted key.
