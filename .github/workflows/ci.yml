@@ -32,6 +32,7 @@ jobs:
           fetch-depth: 0 # tools/lint reads the history
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
+      - uses: ./.github/actions/toolchain
       - uses: actions/cache@v4
         with:
           path: |
@@ -48,4 +49,8 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - run: go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.27"
+          cache: false # there is no go.mod
+      - run: go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12

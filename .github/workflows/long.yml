@@ -19,6 +19,9 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       - id: table
         run: |
           checks=$(python3 tools/suites.py --weekly)
@@ -42,6 +45,7 @@ jobs:
           fetch-depth: 0 # tools/upgrade-test builds earlier versions
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
+      - uses: ./.github/actions/toolchain
       - run: tools/setup --test
       - run: tools/check-release ${{ matrix.check }}
       - uses: actions/upload-artifact@v4

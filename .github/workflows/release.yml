@@ -32,6 +32,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: ./.github/actions/toolchain
       - run: tools/setup
       - run: tools/release ${{ matrix.steps }}
       - uses: actions/upload-artifact@v4
