@@ -98,6 +98,9 @@ def test_profiles_are_read_as_text():
     for data in saved_forms(f"; mine\nServer = '{k.servers}'\n"):
         write("home/strandlog/profile", data)
         run("topic", "list", servers=False, env={**k.env, "XDG_CONFIG_HOME": k.path("home")})
+    write("home/strandlog/profile", f"server = {k.servers}\n# Zürich\n".encode("cp1252"))
+    done = run("topic", "list", code=2, env={**k.env, "XDG_CONFIG_HOME": k.path("home")})
+    holds("line 2 is not valid UTF-8", done.err)
 
 
 def check_config(data, *more):

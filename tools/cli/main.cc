@@ -44,10 +44,14 @@ CommandLine command_line(int argc, char** argv) {
   line.profile_name = profile_path();
   if (line.profile_name.empty()) return line;
   auto text = read_text_file(line.profile_name, "the profile");
-  if (text.ok()) line.profile_text = std::move(*text);
-  // Under another user's HOME the profile may be out of reach; it is not that user's then.
-  const bool is_there = ::access(line.profile_name.c_str(), F_OK) == 0;
-  if (!text.ok() && is_there) print_warning(text.error().text + "; ignoring it");
+  if (text.ok()) {
+    line.profile_text = std::move(*text);
+  } else if (::access(line.profile_name.c_str(), R_OK) == 0) {
+    line.profile_error = text.error();
+  } else if (::access(line.profile_name.c_str(), F_OK) == 0) {
+    // Under another user's HOME the profile may be out of reach; it is not that user's then.
+    print_warning(text.error().text + "; ignoring it");
+  }
   return line;
 }
 

@@ -221,6 +221,9 @@ Result<void> add_profile(Invocation& invocation, const OptionValues& given,
   if (invocation.profile != kDefaultProfile) {
     ASSIGN(path, profiles.path_of(invocation.profile));
     ASSIGN(text, profiles.read(invocation.profile));
+  } else if (invocation.line.profile_error) {
+    // Without its servers, the command would act on whatever listens at the default address.
+    return *invocation.line.profile_error;
   }
   // The profile says which cluster, not what a command does.
   OptionTable table = with_profile_options(global_options());

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -55,6 +56,7 @@ struct CommandLine {
   std::map<std::string, std::string> environment = {};
   std::string profile_name = {};  ///< the path of the default profile
   std::string profile_text = {};
+  std::optional<Error> profile_error = {};  ///< why its text cannot be used
 };
 
 /// One parsed command line. Made by parse_invocation(); lives as long as the command runs.
