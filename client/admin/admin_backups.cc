@@ -2,6 +2,7 @@
 #include <sstream>
 
 #include "client/admin/admin_core.h"
+#include "client/admin/old_brokers.h"
 #include "client/admin/restoration.h"
 #include "client/rpc/error.h"
 
@@ -95,6 +96,7 @@ Result<StatePlan> AdminCore::plan_recovery(ArchiveUse archive) {
 Result<RecoveryProgress> AdminCore::follow_recovery(ArchiveUse archive) {
   const auto known = what_is_known();
   if (!known.ok()) return known.error();
+  if (const auto allowed = refuse_old_brokers(*known); !allowed.ok()) return allowed.error();
   if (known->catalog_leader == BrokerId{})
     return public_error(strandlog::Code::kNoLeader, "the cluster has no controller yet: retry");
   const wire::BackupRequest request{.action = wire::BackupRequest::Action::kFollowRecovery,

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "client/admin/admin_core.h"
+#include "client/admin/old_brokers.h"
 #include "client/admin/restoration.h"
 #include "client/rpc/error.h"
 
@@ -209,8 +210,10 @@ Result<void> AdminCore::write_off_catalog(const Answered& metadata, bool dry_run
 }
 
 Result<void> AdminCore::write_off(const std::string& topic, int32_t partition, ArchiveUse archive) {
+  const auto answer = what_is_known();
+  if (auto allowed = answer.ok() ? refuse_old_brokers(*answer) : Result<void>(); !allowed.ok())
+    return allowed;
   if (topic == kCatalogTopic) {
-    auto answer = what_is_known();
     if (answer.ok() && answer->catalog_leader == BrokerId{}) {
       return write_off_catalog(*answer, false, to_wire(archive));
     }

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A rolling upgrade, a rollback and a second upgrade under traffic; run by tools/upgrade-test.
 
 STRANDLOG_OLD_BIN names the programs of the last release, and STRANDLOG_TOO_OLD_BIN those of 0.4.0.
@@ -7,6 +7,7 @@ The old command is the client throughout.
 import hashlib
 import json
 import os
+import shutil
 import subprocess
 import threading
 import time
@@ -162,6 +163,30 @@ def test_a_running_cluster_below_the_floor_is_refused_and_keeps_running(programs
         k.wait_healthy()
         c.same(k.levels()[1], 17)
         traffic.finish()
+
+
+def test_the_new_command_begins_no_forced_recovery_on_too_old_brokers():
+    with OldClient(3) as k:
+        k.programs = TOO_OLD
+        for broker in BROKERS:
+            k.start(broker, programs=TOO_OLD)
+        k.initialize()
+        k.on_cluster("topic", "create", "t", "-r", "3")
+        k.produce("t", b"kept\n")
+        for broker in (2, 3):
+            k.stop(broker)
+            shutil.rmtree(k.data(broker))
+        for broker in (2, 3):
+            k.start(broker, programs=TOO_OLD)
+
+        def is_ready():
+            plan = k.on_cluster("restore", "plan", code=None).stdout
+            return b"__catalog" in plan and b"ready for forced" in plan
+
+        c.wait_for("the catalog can be recovered", is_ready)
+        done = k.run_new(1, "restore", "force", "--yes")
+        assert done.returncode != 0 and "older than 0.5.0" in done.stderr, done.stderr
+        assert is_ready()
 
 
 def compact_with_each_leader(k):
