@@ -20,8 +20,10 @@ std::string_view marked_encoding(std::string_view start) {
   UErrorCode error = U_ZERO_ERROR;
   const char* name = ucnv_detectUnicodeSignature(
       start.data(), static_cast<int32_t>(std::min<size_t>(start.size(), 4)), nullptr, &error);
-  // The mark of UTF-7 is ordinary text, with which a password may begin.
-  return name == nullptr || name == std::string_view("UTF-7") ? "" : name;
+  // ICU knows more marks. That of UTF-7 is ordinary text, with which a password may begin.
+  constexpr std::array<std::string_view, 5> kAccepted = {"UTF-8", "UTF-16BE", "UTF-16LE",
+                                                         "UTF-32BE", "UTF-32LE"};
+  return name != nullptr && std::ranges::find(kAccepted, name) != kAccepted.end() ? name : "";
 }
 
 /// ICU's conversion of one stream to UTF-8.
@@ -133,12 +135,12 @@ Result<std::string> read_text_file(const std::string& path, const std::string& w
 
 Result<std::string> read_password_file(const std::string& path, const std::string& what) {
   const auto refused = [&](const char* why) { return Error{Code::kInvalidArgument, what + why}; };
-  auto text = read_text_file(path, what);
+  auto text = read_text_file(path, "the password file");
   if (!text.ok() && text.error().code == Code::kNotFound)
     return refused(": the file does not exist; give a path to a file");
   if (!text.ok() && ::access(path.c_str(), R_OK) != 0)
     return refused(": the file cannot be opened; check its permissions");
-  if (!text.ok()) return refused(": the file is not UTF-8 text; save the password as UTF-8");
+  if (!text.ok()) return text.error();  // the path exists, so it is no password
   while (text->ends_with('\n')) text->pop_back();
   // Clients cannot send such a password.
   if (text->find('\0') != std::string::npos) return refused(": the file has a NUL character");

@@ -79,6 +79,8 @@ TEST(TextDecoder, TakesOnlyBytesThatAreNoTextForAMark) {
   Dice dice(1);
   EXPECT_EQ(decoded_in_pieces("\xff\xfe\0\0x\0\0\0"s, dice), "x");
   EXPECT_EQ(decoded_in_pieces("+/v8-password", dice), "+/v8-password");
+  for (const char* other_mark : {"\xdd\x73\x66\x73", "\x0e\xfe\xff", "\xfb\xee\x28"})
+    EXPECT_EQ(marked_encoding(other_mark), "");
   EXPECT_EQ(decoded_in_pieces("", dice), "");
 }
 

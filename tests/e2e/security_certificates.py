@@ -79,7 +79,7 @@ def test_each_refusal_names_its_cause():
             encrypted = good.key_pem("pä ss".encode(), form)
             check("set ssl.key.password.location", chain, encrypted)
             check("does not decrypt", chain, encrypted, b"wrong")
-            check("not UTF-8", chain, encrypted, "pä ss".encode("cp1252"))
+            check("line 1 is not valid UTF-8", chain, encrypted, "pä ss".encode("cp1252"))
             check("is valid", chain, encrypted, "pä ss\r\n".encode("utf-16"))
 
 
