@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Clusters that the released programs wrote open whole, also with faults during the upgrade.
 
 A fixture cluster-LEVEL has three data directories, the archive and facts.json. Its catalog has had a
@@ -126,18 +126,11 @@ def test_opens_after_a_lost_majority(name):
         for broker in (2, 3):
             shutil.rmtree(k.data(broker))
         k.open(1, 2, 3, flags=(COPIED, f"--feature.level.max={FLOOR}"))
-        warnings = bytearray()
-
-        def force():
-            done = k.on_cluster("restore", "force", "--yes", code=None)
-            warnings.extend(done.stderr)
-            return done.returncode == 0
-
         c.wait_for(
             "the catalog can be recovered",
             lambda: b"ready for forced" in k.on_cluster("restore", "plan", code=None).stdout,
         )
-        c.wait_for("the recovery ends", force)
+        warnings = k.on_cluster("restore", "force", "--yes").stderr
         assert (b"below feature level 19" in warnings) == (k.facts["level"] < 19), warnings
         k.wait_healthy()
         k.check(was_forced=True)

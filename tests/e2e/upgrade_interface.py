@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the last release documented, and interface.txt has lost, has an upgrade step.
 
 tools/upgrade-test runs it. E2E_MANUAL names the release's source tree.
@@ -45,6 +45,7 @@ def test_each_documented_removal_has_an_upgrade_step():
     release = pathlib.Path(c.MANUAL)
     version = re.search(r"^## .*\n", (release / "CHANGELOG.md").read_text(), re.M)[0]
     changes = pathlib.Path(c.ROOT, "CHANGELOG.md").read_text().partition(version)[0]
+    changes = re.search(r"^### Upgrade steps\n(.*?)(?=^#|\Z)", changes, re.M | re.S)[1]
     lost = without_upgrade_step(interface_of(release) - interface_of(c.ROOT), manual_of(release), changes)
     c.require(not lost, "the changelog does not name these:\n" + "\n".join(lost))
 

@@ -86,8 +86,9 @@ TEST(Floor, AMajorityRaisesTheLevelAfterListening) {
     story.expect_level_after(9000, kOldLevel, "while the brokers listen");
     story.expect(story.replica(1, 0).term == term, "I59: a partition runs below the floor");
     story.expect(story.says(1, "starting: the cluster is at feature level 17"), "it seems ready");
-    story.expect(!story.cluster.admin().create_topic({"early", 1, 1}).ok() ||
-                     story.is_at(kFloorFeatureLevel),
+    const auto early =
+        story.cluster.port().ask_any(wire::CreateTopicRequest{"early", 1, 1, {}}, 300, 300);
+    story.expect(!client::body_of<wire::CreateTopicAnswer>(early).ok() && story.is_at(kOldLevel),
                  "I59: the controller makes changes below the floor");
     story.expect_level_after(3000, kFloorFeatureLevel, "without a dead broker");
     if (!story.cluster.violations().empty()) return story.cluster.violations();
