@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
   # Without options, the build is the one that we ship: optimized, with line tables.
   set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "Debug, Release, RelWithDebInfo or MinSizeRel")
@@ -38,6 +38,8 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
 endif()
 
+# The sources use no modules, and scanning for them would turn the unity build off.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 if(NOT DEFINED CMAKE_UNITY_BUILD)  # it compiles several times faster
   set(CMAKE_UNITY_BUILD ON)
 endif()

@@ -1,6 +1,6 @@
 # Compiler flags. Every file of the product is compiled with the same ones.
 add_library(strandlog_flags INTERFACE)
-target_compile_features(strandlog_flags INTERFACE cxx_std_20)
+target_compile_features(strandlog_flags INTERFACE cxx_std_23)
 set(STRANDLOG_WARNINGS -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wnon-virtual-dtor -Wswitch-enum)
 if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   # In GCC, this is not part of -Wconversion.

@@ -1,6 +1,6 @@
 # Programs a user copies: the public headers and the library, nothing else. Built by name, or
 # as a project of its own against an installed one: cmake -S examples -B build-examples
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 if(NOT TARGET strandlog::client)
   project(strandlog_examples LANGUAGES CXX)
   find_package(strandlog REQUIRED)

@@ -11,7 +11,7 @@ from pathlib import Path
 
 EXEMPT_COMMIT = "3146f38"
 CLANG_TIDY = "clang-tidy"
-CLANG_FLAGS = ["-xc++", "-std=c++20", "-I.", "-Iclient/include",
+CLANG_FLAGS = ["-xc++", "-std=c++2b", "-I.", "-Iclient/include",
                "-Ibroker/include", "-isystem", "build-lint/generated",
                '-DSTRANDLOG_SOURCE_DIR="."',
                # By default, the analyzer spends most of the run inside the standard library.

@@ -15,8 +15,10 @@ add_custom_command(OUTPUT ${fields} VERBATIM
   COMMAND ${CMAKE_COMMAND} -DOUTPUT=${fields} -P ${CMAKE_CURRENT_SOURCE_DIR}/schema/generate_fields.cmake
   DEPENDS schema/generate_fields.cmake ${schemas})
 add_library(strandlog_wire_schema STATIC ${WIRE_SCHEMA_SOURCES} ${WIRE_SCHEMA_HEADERS} ${fields})
-target_compile_features(strandlog_wire_schema PUBLIC cxx_std_20)
-target_compile_options(strandlog_wire_schema PRIVATE -w)
+target_compile_features(strandlog_wire_schema PUBLIC cxx_std_23)
+target_compile_options(strandlog_wire_schema
+  PRIVATE -w
+  PUBLIC "SHELL:-include \"${CMAKE_CURRENT_SOURCE_DIR}/codec_comparisons.h\"")
 set_target_properties(strandlog_wire_schema PROPERTIES ${STRANDLOG_SHAREABLE})
 target_include_directories(strandlog_wire_schema SYSTEM PUBLIC ${CAPNPC_OUTPUT_DIR})
 target_link_libraries(strandlog_wire_schema PUBLIC CapnProto::capnp)

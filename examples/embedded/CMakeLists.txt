@@ -1,6 +1,6 @@
 # Programs with a broker inside. As a project of its own, it uses the installed package, or with
 # -DSTRANDLOG_GIT_URL=… builds Strandlog from there.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(strandlog_embedded_examples LANGUAGES CXX)
 if(STRANDLOG_GIT_URL)
   include(FetchContent)

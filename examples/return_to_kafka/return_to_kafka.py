@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Returns migrated topics and their consumer groups to Kafka. See docs/RETURN_TO_KAFKA.md."""
 
 import argparse
@@ -147,7 +147,7 @@ class Partition:
     index: int
     old_end: int  # Kafka's end before the first run
     end: int  # Strandlog's end
-    offsets: "array.array[int]"
+    offsets: array.array[int]
     copied: int
 
     def translate(self, offset: int) -> int:

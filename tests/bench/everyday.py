@@ -47,7 +47,7 @@ CLIENTS_CPU = "clients' CPU µs/record"
 WARM_UP_SECONDS = 15  # of one run
 KAFKA_DELETES_PER_SECOND = 200  # partitions
 NEEDS_JAVA = (
-    "everyday traffic needs a JDK 17 or later (apt install default-jdk-headless) and Kafka 4's jars: "
+    "everyday traffic needs a JDK 25 and Kafka 4's jars: "
     "unpack a release from https://kafka.apache.org/downloads and set KAFKA_LIBS to its libs directory"
 )
 

@@ -118,7 +118,7 @@ def standby(kafka, per_second, seconds):
                 lags += [
                     time.monotonic() - at
                     for at, ends in samples[len(lags) :]
-                    if all(map(int.__ge__, copied, ends))
+                    if all(map(int.__ge__, copied, ends, strict=True))
                 ]
                 time.sleep(0.2)
         return (sum(samples[-1][1]) - sum(samples[0][1])) / (samples[-1][0] - samples[0][0]), lags

@@ -96,7 +96,7 @@ def table(rows):
     for row in rows:
         lines.append([row["load"], row["system"], row["acknowledged"], *(f"{row[n]:.2f}" for n in columns)])
     widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
-    return "\n".join("  ".join(map(str.rjust, line, widths)) for line in lines)
+    return "\n".join("  ".join(map(str.rjust, line, widths, strict=True)) for line in lines)
 
 
 def chart(rows):

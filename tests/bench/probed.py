@@ -35,7 +35,7 @@ class Probed(c.Cluster):  # type: ignore[misc]
         }
         self.pids: list[int] = []
 
-    def __enter__(self) -> "Probed":
+    def __enter__(self) -> Probed:
         super().__enter__()
         del self.env["LD_PRELOAD"]  # the commands that follow must not count
         self.pids = [self.pid(broker) for broker in range(1, self.brokers + 1)]

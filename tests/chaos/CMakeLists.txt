@@ -3,7 +3,6 @@ add_executable(strandlog-load load.cc producing.cc reading.cc)
 target_link_libraries(strandlog-load PRIVATE history strandlog_client_core)
 
 # The machinery of tools/chaos, without brokers.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(test chaos mischief)
   add_test(NAME ${test}_self_test
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Current Kafka clients, on their defaults.
 
 Each program creates a topic, aborts one transaction, and commits the numbers 0 to 99 in another. It

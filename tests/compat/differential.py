@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Sends the same requests to Strandlog and to a real Kafka, and compares the responses.
 
     differential.py [--seed N] [API...]

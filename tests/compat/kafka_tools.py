@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Every verb of Kafka's administration tools works, or fails with a message that names our way."""
 
 import json

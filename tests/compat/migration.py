@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`strandlog migrate` from a real Kafka. It needs Java, and Kafka's jars in KAFKA_LIBS."""
 
 import collections

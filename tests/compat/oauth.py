@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Java and librdkafka get tokens with their own OAuth clients, and work while tokens and keys change."""
 
 import subprocess

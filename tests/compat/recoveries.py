@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A Java exactly-once pipeline continues after the loss of two disks, and of all three."""
 
 import pathlib

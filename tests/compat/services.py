@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Services leave a real Kafka one at a time. It needs Java, and Kafka's jars in KAFKA_LIBS."""
 
 import concurrent.futures

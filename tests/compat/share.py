@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Share groups with Kafka's Java client and tools, librdkafka, and franz-go's own tests."""
 
 import contextlib

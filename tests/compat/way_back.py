@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The runbook docs/RETURN_TO_KAFKA.md with a real Kafka. It needs Java, and Kafka's jars in KAFKA_LIBS."""
 
 import contextlib

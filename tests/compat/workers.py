@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The workers and promises of docs/QUEUES.md, with librdkafka, franz-go and Kafka's Java client.
 
 The guide's workers run as they are written. The other cases control the workers in clients/, which

@@ -1,5 +1,4 @@
 # Programs and libraries that the end-to-end tests need. pytest runs the tests: see pytest.ini.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 if(NOT STRANDLOG_SANITIZE)
   foreach(source faults.cc slow_disk.cc)
     get_filename_component(preloaded ${source} NAME_WE)
@@ -31,8 +30,7 @@ file(WRITE ${CMAKE_BINARY_DIR}/warnings.txt "${warnings}")
 # For those who use CTest, each file is also a test there. tools/test calls pytest directly.
 function(add_cases label script markers)
   get_filename_component(name ${script} NAME_WE)
-  # This Python has Debian's pytest, Kafka clients and Selenium.
-  add_test(NAME ${label}_${name} COMMAND /usr/bin/python3 -m pytest -m ${markers} ${script})
+  add_test(NAME ${label}_${name} COMMAND ${PROJECT_SOURCE_DIR}/tools/python -m pytest -m ${markers} ${script})
   set_tests_properties(${label}_${name} PROPERTIES LABELS ${label} TIMEOUT 3600
     ENVIRONMENT STRANDLOG_BIN=${CMAKE_BINARY_DIR})
   if(STRANDLOG_SANITIZE STREQUAL "thread")  # as in tools/test
@@ -63,5 +61,5 @@ foreach(script ${scripts})
   endif()
 endforeach()
 
-add_test(NAME rows_self_test COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/rows_test.py)
+add_test(NAME rows_self_test COMMAND ${PROJECT_SOURCE_DIR}/tools/python ${CMAKE_CURRENT_SOURCE_DIR}/rows_test.py)
 set_tests_properties(rows_self_test PROPERTIES LABELS unit TIMEOUT 300)

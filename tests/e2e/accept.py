@@ -36,7 +36,7 @@ def options():
 
 
 def script(name):
-    return ["/usr/bin/python3", os.path.join(HERE, f"{name}.py")]
+    return [sys.executable, os.path.join(HERE, f"{name}.py")]
 
 
 def rows_of(name):

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Counts three brokers' requests while every partition takes a record for each restore point.
 
 Twelve restore points stand for an hour, because all periodic requests follow their number. Tails get

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What forced recoveries and restores take from the archive."""
 
 import json

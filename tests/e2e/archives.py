@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The identity of an archive, its moves, and who deletes its objects."""
 
 import shutil

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Backups to a mock of S3 that misbehaves. tools/test-s3 checks the signatures with real servers."""
 
 import base64

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Backups and tiering through MinIO and SeaweedFS, which must be on the PATH. See tools/test-s3."""
 
 import json

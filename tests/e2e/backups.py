@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Backups to a directory, and restores from it."""
 
 import subprocess

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Balancing, racks and reassignment on real brokers."""
 
 import collections

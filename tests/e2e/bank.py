@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A bank-transfer pipeline while workers, leaders and coordinators are killed and a disk is wiped."""
 
 import itertools

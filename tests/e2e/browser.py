@@ -37,7 +37,7 @@ class Browser:
             },
         )
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-        options.ignore_local_proxy_environment_variables()
+        os.environ["no_proxy"] = "localhost,127.0.0.1"  # for the connection to the driver
         self.driver = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
 
     def close(self):

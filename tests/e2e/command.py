@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The command, flag by flag: runs the cases of all command_*.py. `command.py CASE…` runs some."""
 import pathlib
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The commands that survey a cluster, and those that show a change before they make it."""
 
 import contextlib

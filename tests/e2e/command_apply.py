@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Topics in a file: `topic export` and `topic apply`."""
 
 import pathlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A read with an end is complete, or says what cut it short."""
 
 import subprocess

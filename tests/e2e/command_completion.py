@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Completion in bash, zsh and fish, each in a terminal, and the output of a narrow one."""
 
 import fcntl

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the command or the console shows of a record finds it again, in both."""
 
 import contextlib

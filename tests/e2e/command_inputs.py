@@ -13,8 +13,13 @@ pytestmark = pytest.mark.usefixtures("command_cluster")
 def saved_forms(text):
     """The same text as editors and shells save it."""
     crlf = text.replace("\n", "\r\n")
-    return [text.encode(), crlf.encode("utf-8-sig"), crlf.encode("utf-16"), ("\ufeff" + text).encode("utf-16-be"),
-            text.replace("\n", "\r").encode()]
+    return [
+        text.encode(),
+        crlf.encode("utf-8-sig"),
+        crlf.encode("utf-16"),
+        ("\ufeff" + text).encode("utf-16-be"),
+        text.replace("\n", "\r").encode(),
+    ]
 
 
 def write(name, data):
@@ -37,7 +42,10 @@ def test_keyed_lines_are_read_as_text_or_warned_of():
 
 
 def test_text_without_a_mark_must_be_utf8():
-    for data, line, code in (("a\nb\ngrün\nc\n".encode("cp1252"), 3, 7), ("a\nb\n".encode("utf-16-le"), 1, 2)):
+    for data, line, code in (
+        ("a\nb\ngrün\nc\n".encode("cp1252"), 3, 7),
+        ("a\nb\n".encode("utf-16-le"), 1, 2),
+    ):
         name = topic()
         holds(f"line {line} ", run("produce", name, "--text", stdin=data, code=code).err)
         same([value for _, value in pairs(name)], ["a", "b"][:line - 1])

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Commands with large records, many partitions, and records that readers must not see."""
 
 import base64

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compacted topics on real brokers: through both protocols, and through a wipe and corruption."""
 
 import pathlib

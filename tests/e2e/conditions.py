@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Lasting faults reach `health`, the events and the metrics, and monitoring keeps what is alive."""
 
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The web console in headless Chromium. With E2E_SCREENSHOTS=DIR, it saves a picture of each page."""
 
 import contextlib

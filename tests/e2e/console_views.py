@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the console shows: decoded records, long tables, backups and runbooks."""
 
 import contextlib

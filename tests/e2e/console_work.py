@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Daily work in the console: finding records, and changing things."""
 
 import base64

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """State that nobody uses any more goes before live work is refused."""
 
 import cases

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Records with schemas, in the JSON API and in the commands."""
 
 import base64

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The files in deploy/, without a container engine. tools/test-deploy runs this, as root.
 
 Each container's rendered command and environment run as a plain process, in a network namespace of its

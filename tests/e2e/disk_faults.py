@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Disks that fail once, stop short, or are in the middle of something when the process dies.
 
 The history of what goes on meanwhile is checked: nothing acknowledged is lost or out of order.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A project outside the checkout takes the client by FetchContent from a git URL."""
 import glob
 import os
@@ -11,7 +11,7 @@ import cluster as c
 import pytest
 from outside_projects import commit_working_tree, run
 
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(outside CXX)
 # It has headers, warnings and target names of its own.
 include_directories(${{PROJECT_SOURCE_DIR}})

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Projects outside the checkout run strandlog::broker, and strandlogd takes over their data."""
 
 import pathlib

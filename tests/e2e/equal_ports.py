@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """One table of operations gives equal results through Admin, Kafka and HTTP."""
 
 import http.client

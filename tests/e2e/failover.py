@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What clients notice when leaderships move and disks are filled again: gaps and latencies.
 
 For tools/accept, which compares them with their limits; E2E_SECONDS and E2E_MEGABYTES say how often

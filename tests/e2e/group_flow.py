@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A group reads all that four producers send, while leaders are killed and members come, hang and go."""
 import json
 import signal

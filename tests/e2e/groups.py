@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Groups of consumers: who reads what, when members and coordinators come and go."""
 import json
 import signal

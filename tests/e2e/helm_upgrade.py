@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`helm upgrade` with a real control plane and real brokers. tools/test-deploy runs this."""
 
 import concurrent.futures

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Hostile input: garbage on both ports, wrong commands, foreign directories, a full disk.
 
 Every row prints what it saw. Where brokers are attacked, a produce of another topic goes on

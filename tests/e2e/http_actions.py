@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The JSON API's actions and search."""
 
 import concurrent.futures

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The HTTP port: the JSON API, probes, metrics, and clients that misbehave."""
 
 import base64

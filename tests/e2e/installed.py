@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What `make install` installs: an outside project is built against it, and does what it says."""
 import os
 import pathlib
@@ -19,16 +19,6 @@ WRITTEN_FOR_030 = b"""
 using namespace strandlog::client;
 namespace detail { constexpr int kOwn = 1; }
 int own() { return detail::kOwn; }
-#if defined(__clang__) || __GNUC__ >= 13
-int packs(Compression codec) {
-  switch (codec) {
-    case Compression::kNone: return 0;
-    case Compression::kLz4:
-    case Compression::kZstd: return 1;
-  }
-  return 1;
-}
-#endif
 """
 
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """interface.txt is a snapshot of what programs can rely on, so that no change goes unnoticed.
 
 interface.py            compares the programs with it

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The requests behind Kafka's administration tools."""
 
 import cases

@@ -1,4 +1,4 @@
-"""Debian's kcat, kafka-python and librdkafka against three brokers, beside the native command."""
+"""kcat, kafka-python and librdkafka against three brokers, beside the native command."""
 
 import os
 import time
@@ -102,15 +102,13 @@ def test_any_broker_administers_topics():
         c.require("leader -1" not in listed, listed)
         k.on_cluster("topic", "delete", "new")
         admin = kafka.KafkaAdminClient(bootstrap_servers=k.kafka_servers)
-        resource = kafka.admin.ConfigResource(
-            "topic", "t0", {"retention.ms": "7200000", "min.insync.replicas": "2"}
-        )
-        same(admin.alter_configs([resource]).resources[0][0], 0)
-        same(k.json("topic", "describe", "t0")["settings"], resource.configs)
+        configs = {"retention.ms": "7200000", "min.insync.replicas": "2"}
+        resource = kafka.admin.ConfigResource("topic", "t0", dict(configs))
+        same(admin.alter_configs([resource], incremental=False), {"topic": {"t0": "OK"}})
+        same(k.json("topic", "describe", "t0")["settings"], configs)
         for refused in ({"cleanup.policy": "keep"}, {"min.insync.replicas": "0"}):
-            same(
-                admin.alter_configs([kafka.admin.ConfigResource("topic", "t0", refused)]).resources[0][0], 40
-            )
+            result = admin.alter_configs([kafka.admin.ConfigResource("topic", "t0", refused)])
+            assert "[Error 40]" in str(result["topic"]["t0"])
         admin.create_partitions({"t1": kafka.admin.NewPartitions(5)})
         same(len(k.partitions("t1")), 5)
         admin.delete_topics(["t2"])

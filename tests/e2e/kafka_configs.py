@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Dynamic configs of brokers and groups, replication throttles, and quotas of client IDs."""
 
 import time

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Topics that must not be deleted, and topics that were deleted by mistake."""
 
 import re

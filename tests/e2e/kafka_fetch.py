@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a Kafka fetch waits for, what it reads, and how it passes ranges without records."""
 
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Consumer groups in the requests that current Kafka clients send, and Debian's do not."""
 
 import struct

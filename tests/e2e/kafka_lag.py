@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The command, the JSON API and the metrics agree on lag and record counts."""
 
 import cases

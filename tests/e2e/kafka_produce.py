@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Produce requests at the edges: unknown producers and the largest batches."""
 
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Share groups, request by request. tests/compat/share.py has the real clients."""
 
 import cases

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What Kafka clients meet on a new cluster, with a new topic, and in a rolling restart."""
 
 import collections

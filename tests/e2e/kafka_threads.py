@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A broker's threads, and the work that they do."""
 
 import random

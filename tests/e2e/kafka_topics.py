@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Topics as Kafka applications define them: configs, names and placement."""
 
 import time

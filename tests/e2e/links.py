@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Links between real clusters. tests/compat/migration.py has Kafka as the source."""
 
 import contextlib

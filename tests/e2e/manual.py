@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The manual: its commands work, links lead somewhere, pages are short and current."""
 
 import os

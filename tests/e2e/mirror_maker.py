@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The migration in docs/KAFKA.md: MirrorMaker 2 copies a real Kafka, with the guide's settings.
 
 It needs Java, and Kafka's jars in KAFKA_LIBS or KAFKA_HOME/libs.

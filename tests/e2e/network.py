@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Brokers in network namespaces: cut off, cut one way, under loss, and told old things again.
 
 Every row runs under a load whose history is checked at the end: nothing acknowledged is lost or out

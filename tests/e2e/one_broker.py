@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """One broker: a file in, kill -9, restart, the same file out."""
 import filecmp
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What an operator does with brokers and replicas while records flow: drain, remove, move, cancel."""
 import json
 

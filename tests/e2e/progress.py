@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Real clients on their defaults keep working while links between three brokers are cut.
 
 The cut 1to3 drops connections from broker 1 to the peer port of broker 3. Clients reach all brokers.

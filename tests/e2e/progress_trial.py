@@ -35,7 +35,7 @@ def build_java():
         return
     shutil.rmtree(JAVA_BUILD, ignore_errors=True)  # it may hold another version of the client
     for command in (
-        ["mvn", "-B", "-q", "dependency:copy-dependencies", f"-DoutputDirectory={libs}"],
+        ["mvn", "-B", "-q", "validate", "dependency:copy-dependencies", f"-DoutputDirectory={libs}"],
         ["javac", "-cp", libs / "*", "-d", JAVA_BUILD, "Progress.java"],
     ):
         done = subprocess.run(command, cwd=sources, capture_output=True, text=True, check=False)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A real Prometheus with the shipped alerting rules and dashboard. tools/test-deploy runs this."""
 
 import json

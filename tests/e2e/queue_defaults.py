@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What crashes, outages, retention and growth do to the jobs of a queue with its default settings."""
 
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Twenty workers finish a queue while workers and leaders are killed and a disk is wiped.
 
 E2E_JOBS sets the number of jobs. The row about memory compares 3 and 30 times that backlog.

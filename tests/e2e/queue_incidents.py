@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the queue commands do during incidents and after mistakes."""
 
 import base64

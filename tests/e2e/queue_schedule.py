@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A job for now, behind jobs that are scheduled at random times over a month in one partition.
 
 It compares E2E_JOBS scheduled jobs with a tenth of them. In an ordered queue, it takes a tenth of

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The queue commands, and what the HTTP port shows of a queue."""
 
 import base64

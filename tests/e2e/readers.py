@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Every reader of a partition against every kind of range in its offsets.
 
 Each case builds logs of several kinds, and `check` runs all READERS on each.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Brokers that come back: far behind, with a full journal, damaged, or after a clean stop."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tools/release, with stand-ins for the programs that would upload."""
 
 import hashlib

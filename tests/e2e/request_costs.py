@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Every request of both protocols, at its largest and most repetitive, to a broker with 256 MiB.
 
 E2E_SEED chooses the names and the versions of the Kafka requests. Seed 1 has the newest versions.

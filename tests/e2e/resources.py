@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a cluster costs that does nothing: the time to start it, memory, CPU."""
 import time
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Logs that let go of their oldest records, and brokers that come back behind their new starts."""
 import os
 

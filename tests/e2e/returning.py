@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Who comes back to a cluster: late, from elsewhere, without what it had, or as two of the same."""
 import contextlib
 import json

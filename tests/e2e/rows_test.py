@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What rows rest on, seen to find what it should: no broker runs here."""
 import ast
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a broker writes and holds with much data and many partitions."""
 
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What scheduled jobs cost, and what becomes of their index."""
 
 import os

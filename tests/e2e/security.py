@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A secure cluster admits nobody without credentials, and shows nothing without a right."""
 
 import contextlib
@@ -147,7 +147,8 @@ def test_every_kind_of_login_works():
         for mechanism in ("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"):
             alice = secure.kafka_settings(k, "alice", mechanism=mechanism)
             c.wait_for(mechanism, lambda settings=alice: kafka_can_list(settings))
-            producer = kafka.KafkaProducer(  # it uses version 0 of SaslHandshake
+            producer = kafka.KafkaProducer(
+                api_version=(0, 11),  # for version 0 of SaslHandshake
                 bootstrap_servers=k.kafka_servers,
                 security_protocol="SASL_SSL",
                 sasl_mechanism=mechanism,

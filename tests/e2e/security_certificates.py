@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Certificates of a company's own CA: what the broker accepts, and how it names what it refuses."""
 
 import json

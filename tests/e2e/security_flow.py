@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Under traffic: rotations, the move from plaintext, and quotas."""
 
 import json
@@ -109,7 +109,9 @@ def test_keys_and_certificates_rotate():
                 before = reloads()
                 done = k.on_cluster("--key-file", admin, *words, "-o", "json")
                 if "rotate" in words:
-                    c.wait_for("all have the keys", lambda: all(map(int.__gt__, reloads(), before)))
+                    c.wait_for(
+                        "all have the keys", lambda: all(map(int.__gt__, reloads(), before, strict=True))
+                    )
                 time.sleep(2.5)  # clients read their file once a second, and do not report it
                 load.flows()
                 kafka.flows()

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Several Kafka listeners, each with its own addresses, security and certificate."""
 
 import ipaddress

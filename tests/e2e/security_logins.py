@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Logins in daily work: a rotated password, and a session behind a load balancer."""
 
 import base64

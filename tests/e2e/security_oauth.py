@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Logins with OAuth tokens, on the Kafka and HTTP ports."""
 
 import hmac

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Real brokers repair themselves, and the commands say what they did and what stays manual."""
 
 import json

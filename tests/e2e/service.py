@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a service manager needs: notifications, reloads, JSON logs and a repeatable initialization."""
 
 import json

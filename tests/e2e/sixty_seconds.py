@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Three brokers for E2E_SECONDS (60) of every kind of trouble: what the sanitizers watch.
 
 Each process must end as it was told to, and none may have printed a sanitizer's report.

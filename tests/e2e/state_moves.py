@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Applications continue after restores and forced recoveries, as their plans have said."""
 
 import cases

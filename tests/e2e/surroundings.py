@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A broker on a real machine: its clock, signals, log reader, limits, file system and clients."""
 import contextlib
 import glob

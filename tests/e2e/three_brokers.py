@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Three brokers: files through six partitions while leaders die, pause and come back."""
 import filecmp
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tiered topics with a directory as their archive."""
 
 import contextlib

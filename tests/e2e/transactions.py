@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Transactions on real brokers: isolation, fencing, timeouts, late batches and the commands."""
 
 import concurrent.futures

@@ -32,7 +32,9 @@ every_cluster = pytest.mark.parametrize(
 
 
 def unpack(name, directory):
-    subprocess.run(["tar", "-xJf", FIXTURES / f"{name}.tar.xz", "--no-same-owner", "-C", directory], check=True)
+    subprocess.run(
+        ["tar", "-xJf", FIXTURES / f"{name}.tar.xz", "--no-same-owner", "-C", directory], check=True
+    )
 
 
 class OldCluster(Daemons):

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Data directories that earlier versions wrote open whole.
 
     upgrade_fixtures.py                       opens every fixture

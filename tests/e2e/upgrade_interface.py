@@ -51,7 +51,11 @@ def test_each_documented_removal_has_an_upgrade_step():
 
 
 def test_a_removal_is_noticed_unless_the_changelog_names_it():
-    lines = {"command produce: --acks default all", "event peer-refused", "command produce: --no-such default 1"}
+    lines = {
+        "command produce: --acks default all",
+        "event peer-refused",
+        "command produce: --no-such default 1",
+    }
     manual = manual_of(pathlib.Path(c.MANUAL))
     c.same(without_upgrade_step(lines, manual, "`peer-refused` is gone"), [min(lines)])
     c.require(len(without_upgrade_step(interface_of(c.MANUAL), manual, "")) > 4000, "few lines are found")

@@ -57,7 +57,7 @@ def means(shown, value):
     if isinstance(value, dict):
         return shown.keys() == value.keys() and all(means(shown[key], value[key]) for key in value)
     if isinstance(value, list):
-        return len(shown) == len(value) and all(map(means, shown, value))
+        return len(shown) == len(value) and all(map(means, shown, value, strict=True))
     if isinstance(value, float):
         return shown == "NaN" if math.isnan(value) else float(shown) == value
     if type(value) in FROM_TEXT:

@@ -161,7 +161,6 @@ else()
 endif()
 # It runs at normal priority, because other busy processes on the machine would starve it.
 add_test(NAME sim_seeds COMMAND strandlog-sim run --seeds ${first}..${last} --jobs 2)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME sim_usage COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/usage_test.py
   $<TARGET_FILE:strandlog-sim>)
 set_tests_properties(sim_test sim_seeds sim_usage PROPERTIES TIMEOUT 4800)

@@ -13,7 +13,7 @@ using Violations = std::vector<std::string>;
 
 std::vector<client::MoveDescription> moves(Story& story) {
   auto listed = story.cluster.admin().list_moves();
-  return listed.ok() ? *listed : std::vector<client::MoveDescription>{{}};
+  return listed.ok() ? *listed : std::vector<client::MoveDescription>(1);
 }
 
 void expect_calm(Story& story) {

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs every feature at once on five secure brokers under faults, and then restores their backups."""
 
 import argparse

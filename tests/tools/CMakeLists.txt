@@ -7,7 +7,6 @@ strandlog_test(tools_test
     topic_file_test.cc
   DEPS strandlog_tools)
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(test build check_release list_skips setup stop)
   add_test(NAME ${test}_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py)
   set_tests_properties(${test}_test PROPERTIES LABELS unit TIMEOUT 300)

@@ -28,9 +28,10 @@ class Stopping(unittest.TestCase):
             (self.root / folder).mkdir()
         shutil.copy(ROOT / "tools/test", self.root / "tools")
         (self.root / "tools/build").symlink_to("/usr/bin/true")
+        (self.root / "tools/python").symlink_to(ROOT / "tools/python")
         (self.root / "test_waiting.py").write_text(WAITING)
         (self.root / "build/CTestTestfile.cmake").write_text(
-            "add_test(one env NAME=../ctest /usr/bin/python3 ../test_waiting.py)\n"
+            "add_test(one env NAME=../ctest ../tools/python ../test_waiting.py)\n"
             "set_tests_properties(one PROPERTIES LABELS unit)\n"
         )
 

@@ -1,5 +1,4 @@
 # The Kafka codec. Only the broker links it, so the client library builds without Python.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(generated ${PROJECT_BINARY_DIR}/generated/wire/kafka)
 add_custom_command(
   OUTPUT ${generated}/messages.h ${generated}/messages.cc

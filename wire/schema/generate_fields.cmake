@@ -5,7 +5,7 @@
 # The functions are templates that use the C++ members by name, so a missing member or another type
 # does not compile. They write the fields in the order of their declaration, which decides the bytes.
 # codec.capnp has the annotations, and wire/codec_fields.h the functions for single values.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # Sets `result` to the annotation's text, or else to `fallback`.
 function(annotation line name fallback result)
