@@ -164,7 +164,7 @@ def test_commits_after_a_recovery_from_a_lagging_survivor_are_stored(archive):
         application(b"0")
         await_health(k)
         c.wait_for("broker 3 has the logs", lambda: all(k.has_whole_log(t, 3) for t in ("t", "__groups")))
-        k.dev("kill", 3)
+        k.dev("stop", 3)  # after a kill, its catalog could lack a topic from the last second
         application(b"1", b"2", b"3")
         k.on_cluster("backup", "create")
         lose_disks(k, 1, 2)
