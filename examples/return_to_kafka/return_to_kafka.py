@@ -5,7 +5,6 @@ import argparse
 import array
 import bisect
 import contextlib
-import ctypes
 import dataclasses
 import fcntl
 import json
@@ -84,9 +83,6 @@ class Cluster:
             if record.error() or record.offset() >= end:
                 consumer.unassign()
                 return
-            for _, value in record.headers() or []:
-                if value is None:  # Version 1.7 does not count this reference, so Python would crash.
-                    ctypes.pythonapi.Py_IncRef(ctypes.py_object(None))
             yield record
 
     def last(self, topic: str, index: int, start: int, end: int) -> Record | None:
@@ -107,7 +103,7 @@ class Cluster:
         wanted = [TopicPartition(topic, index) for topic in topics for index in range(self.partitions(topic))]
         names = [len(topic).to_bytes(2, "big") + topic.encode() for topic in topics]  # as in a subscription
         found: dict[str, list[TopicPartition]] = {}
-        with warnings.catch_warnings(action="ignore"):  # version 1.7 lacks the successor of list_groups
+        with warnings.catch_warnings(action="ignore"):  # its successor omits the members' subscriptions
             groups: Any = self.admin.list_groups(timeout=TIMEOUT)
         for group in groups:
             require(not group.error, f"{self.name} cannot describe the group {group.id}: {group.error}")
@@ -242,9 +238,9 @@ def copy(here: Cluster, kafka: Cluster, partitions: list[Partition]) -> None:
 
 
 def moved(position: TopicPartition, offset: int) -> TopicPartition:
-    """Without the leader epoch, which differs between the clusters. Version 1.7 has no metadata."""
-    metadata = getattr(position, "metadata", None)
-    return TopicPartition(position.topic, position.partition, offset, *([metadata] if metadata else []))
+    """Without the leader epoch, which differs between the clusters."""
+    metadata: list[Any] = [position.metadata] if position.metadata else []
+    return TopicPartition(position.topic, position.partition, offset, *metadata)
 
 
 def survey_all(here: Cluster, kafka: Cluster, state: dict[str, Any]) -> dict[tuple[str, int], Partition]:

@@ -2,7 +2,6 @@
 """The runbook docs/RETURN_TO_KAFKA.md with a real Kafka. It needs Java, and Kafka's jars in KAFKA_LIBS."""
 
 import contextlib
-import ctypes
 import itertools
 import json
 import os
@@ -18,14 +17,12 @@ import cluster as c
 import confluent_kafka
 import peer_systems
 import pki
-import pytest
 import secure
 from cluster import same
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 from link_steps import add_source, shell_blocks, with_sources
 
-PYTHONS = {"debian": "/usr/bin", "current": os.path.join(c.ROOT, "build-compat/venv/bin")}
 TOPICS = {"orders": 2, "payments": 1, "stock": 1}  # those of the runbook
 REFUSED = {"late": 1, "hidden": 1, "grown": 1, "trimmed": 1}
 PARTITIONS = [(topic, index) for topic, count in TOPICS.items() for index in range(count)]
@@ -158,7 +155,6 @@ def consume(side, group, limit=None, commit=True):
                     offset = one.offset()
                     break
                 records.append((one.timestamp()[1], one.key(), one.value(), one.headers()))
-                ctypes.pythonapi.Py_IncRef(ctypes.py_object(None))  # 1.7 omits it for a null header
                 offset = one.offset() + 1
             if commit:
                 consumer.commit(offsets=[TopicPartition(*partition, offset)], asynchronous=False)
@@ -182,7 +178,7 @@ def member(side, group):
 
 @contextlib.contextmanager
 def kip_848_member(kafka, group):
-    """Debian's librdkafka lacks the protocol. The Java client leaves the group on SIGTERM."""
+    """The Java client leaves the group on SIGTERM."""
     words = ["--bootstrap-server", kafka.servers, "--topic=orders", "--group", group]
     words += [f"--command-property={one}" for one in ("group.protocol=consumer", "enable.auto.commit=false")]
     command = peer_systems.java("org.apache.kafka.tools.consumer.ConsoleConsumer", *words, heap="128m")
@@ -198,9 +194,9 @@ def kip_848_member(kafka, group):
 class Operator:
     """Runs the blocks of the runbook in a directory with the two property files."""
 
-    def __init__(self, k, kafka, here, python):
+    def __init__(self, k, kafka, here):
         self.kafka, self.work = kafka, pathlib.Path(k.path("operator"))
-        self.env = os.environ | {"PATH": python + os.pathsep + os.environ["PATH"]}
+        self.env = dict(os.environ)
         self.plan, self.go = shell_blocks("docs/RETURN_TO_KAFKA.md")
         (self.work / "killer").mkdir(parents=True)
         (self.work / "killer/sitecustomize.py").write_text(KILLER)
@@ -285,9 +281,8 @@ def check_late_write_after_kill(kafka, here, operator):
     same(ends(there, partitions), [175])
 
 
-@pytest.mark.parametrize("python", PYTHONS)
-def test_runbook(python):
-    if not peer_systems.kafka_jars() or not os.path.exists(PYTHONS[python]):
+def test_runbook():
+    if not peer_systems.kafka_jars():
         raise c.Skipped("it needs Java and the downloads of tools/test-compat")
     with Kafka() as kafka, with_sources(1, secure=True) as k:
         kafka.launch()
@@ -316,7 +311,7 @@ def test_runbook(python):
             c.require(slow < old_end < fast, "the old end is not between the groups")
         k.on_cluster("queue", "create", "jobs", "--topic", "orders")
 
-        operator = Operator(k, kafka, here, PYTHONS[python])
+        operator = Operator(k, kafka, here)
         check_refusals(k, kafka, here, operator)
         k.on_cluster("topic", "compact", "stock")
         stock = ("stock", 0)
