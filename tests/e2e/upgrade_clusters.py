@@ -132,11 +132,24 @@ def test_opens_after_a_lost_majority(name):
             "the catalog can be recovered",
             lambda: b"ready for forced" in k.on_cluster("restore", "plan", code=None).stdout,
         )
-        warnings = k.on_cluster("restore", "force", "--yes").stderr
+        plan = k.on_cluster("restore", "force", code=2).stdout
+        done = k.on_cluster("restore", "force", "--yes")
+        assert b"early/0" in plan or b"also recovers" in plan, plan
+        assert b"early/0" in done.stdout, done.stdout
+        warnings = done.stderr
         assert (b"below feature level 19" in warnings) == (k.facts["level"] < 19), warnings
         k.wait_healthy()
         k.check(was_forced=True)
         assert k.levels() == {FLOOR}
+
+
+def test_a_lone_survivor_without_tables_names_the_export():
+    with OldCluster("cluster-17") as k:
+        shutil.rmtree(pathlib.Path(k.data(1), "state"), ignore_errors=True)
+        k.open(1, flags=(COPIED,))
+        c.wait_for("the broker responds", lambda: k.state(1))
+        done = k.run("-s", k.server(1), "cat", "early", "--copy-on", "1", code=4)
+        assert b"strandlog log cat DATA_DIR early" in done.stderr, done.stderr
 
 
 @every_cluster

@@ -149,6 +149,13 @@ Report stranded_report(const Stranded& stranded, const LastRecords& last, Archiv
   }
   report.table = stranded.empty() ? "every partition has a majority of its replicas\n"
                                   : table.text() + quarantined_text(stranded);
+  if (stranded.size() == 1 && stranded.front().topic == "__catalog") {
+    report.table +=
+        "Until the catalog is recovered, topics can be missing from this list. `restore force "
+        "--yes` "
+        "also recovers\nall their partitions that have lost a majority. To see those first, run "
+        "`restore force __catalog/0 --yes`, and plan again.\n";
+  }
   const auto plan = stranded.empty() ? std::nullopt : archive.plan();
   add_recovery_fields(plan, report.document);
   if (plan) effects = recovery_text(*plan);
@@ -242,6 +249,19 @@ client::ArchiveUse archive_use_of(const Invocation& invocation) {
              : client::ArchiveUse::kIfReadable;
 }
 
+/// Names the recovered partitions that became known only after the plan.
+std::string unlisted_text(const Recovered& recovered, const std::vector<std::string>& planned) {
+  const std::set<std::string> listed(planned.begin(), planned.end());
+  std::string text;
+  for (const auto& [topic, partitions] : recovered) {
+    for (const int32_t partition : partitions) {
+      const std::string name = topic + "/" + std::to_string(partition);
+      if (!listed.contains(name)) text += " " + name;
+    }
+  }
+  return text.empty() ? text : "also recovered:" + text + "\n";
+}
+
 Result<Exit> force(Invocation& invocation) {
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
@@ -270,6 +290,7 @@ Result<Exit> force(Invocation& invocation) {
         "run this command again"));
     archive.request_restore_point();
     abort_orphans(admin, recovered);
+    report.table += unlisted_text(recovered, report.names);
   }
   if (act && !stranded->empty() && left.empty())
     report.table += "recovered: every partition listed has a leader again\n";

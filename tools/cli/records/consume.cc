@@ -44,12 +44,23 @@ Result<void> keep_copied(const Invocation& invocation, client::Admin& admin,
   return {};
 }
 
+Result<client::TopicSummary> find_topic_to_read(Invocation& invocation, client::Admin& admin) {
+  auto topic = find_topic(invocation, admin, invocation.positionals[0]);
+  if (topic.ok() || topic.error().code != Code::kStale || !invocation.values.has("copy-on"))
+    return topic;
+  return Error{
+      Code::kStale,
+      "the broker does not know this topic, and cannot learn it until the catalog has a majority\n"
+      "  to export its copy, stop it and run: strandlog log cat DATA_DIR " +
+          invocation.positionals[0]};
+}
+
 Result<Exit> read_topic(Invocation& invocation, const Reading& reading) {
   ASSIGN(auto view, RecordView::of(invocation));
   ASSIGN(auto client, invocation.connect());
   const OnInterrupt on_interrupt([&client] { client.interrupt(); });
   auto admin = client.admin();
-  ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[0]));
+  ASSIGN(const auto topic, find_topic_to_read(invocation, admin));
   ASSIGN(auto partitions, chosen_partitions(invocation, topic));
   client::ConsumerConfig config;
   config.client_rack = rack_of(invocation);
