@@ -247,6 +247,9 @@ class OptionParser {
     if (slot && !many) return bad(where + ": " + option.name + " is given twice");
     auto number = parse_option_text(option, text);
     if (!number.ok()) return bad(where + ": " + number.error().text);
+    if (const auto checked = option.check ? option.check(option.name, text) : Result<void>();
+        !checked.ok())
+      return bad(where + ": " + checked.error().text);
     if (!slot) slot = OptionValue{.origin = origin, .where = where};
     slot->number = *number;
     if (option.type == OptionType::kList) {

@@ -40,6 +40,8 @@ struct Option {
   bool hidden = false;   ///< works, but is not in help or the reference
   /// kBytes or kDuration: an integer of bytes or milliseconds that may be written with a unit.
   OptionType takes_units_of = OptionType::kInteger;
+  /// Refuses a text that is valid for the type. Null: there is no such text.
+  Result<void> (*check)(const std::string& name, const std::string& text) = nullptr;
 };
 
 /// Ordered as it shall be shown. Names and letters must be unique.

@@ -1,6 +1,7 @@
 #include "broker/common/broker_settings.h"
 
 #include "base/record_batch.h"
+#include "base/setting_units.h"
 #include "broker/common/memory_budget.h"
 #include "broker/common/topic_settings.h"
 #include "store/archive/s3_options.h"
@@ -511,7 +512,8 @@ const std::vector<BrokerSetting>& broker_settings() {
         .min = -1,
         .help = "records may be deleted this long after they were appended; a topic can override "
                 "it; -1: no time limit",
-        .takes_units_of = OptionType::kDuration},
+        .takes_units_of = OptionType::kDuration,
+        .check = check_retention_unit},
        reloadable<&BrokerConfig::retention_ms>(),
        {"log.retention.ms", kLong}},
       {{.name = "retention.bytes",

@@ -57,6 +57,7 @@ Result<wire::AlterTopicRequest> settings_in(const Body& body, const std::string&
   ASSIGN(const Body::Pairs settings, body.pairs("settings"));
   for (const auto& [name, value] : settings) {
     if (value) {
+      TRY(check_retention_unit(name, *value));
       TRY(broker::add_topic_config(name, stored_value(name, *value), change.set));
     } else {
       change.unset.push_back(name);

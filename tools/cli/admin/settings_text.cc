@@ -46,6 +46,7 @@ Result<SettingMap> settings_of(const std::vector<std::string>& texts, const std:
                                                "\", expected KEY=VALUE")};
     const std::string key = lowercase(trimmed(std::string_view(text).substr(0, equals)));
     const std::string value(trimmed(std::string_view(text).substr(equals + 1)));
+    TRY(check_retention_unit(key, value));
     if (const std::string warning = missing_unit_warning(key, value); !warning.empty())
       print_warning(warning);
     settings[key] = stored_value(key, value);

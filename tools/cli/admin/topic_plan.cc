@@ -141,6 +141,10 @@ Result<TopicPlan> plan_topics(client::Admin& admin, const std::vector<FileTopic>
   TopicPlan plan;
   for (const FileTopic& topic : wanted) {
     by_name[topic.name] = &topic;
+    for (const auto& [name, value] : topic.settings) {
+      if (const auto unit = check_retention_unit(name, value.text); !unit.ok())
+        return at_line(value.line, unit.error());
+    }
     if (is_internal_topic(topic.name))
       return at_line(topic.line, {Code::kInvalidArgument, topic.name + " belongs to the brokers"});
     const auto present =

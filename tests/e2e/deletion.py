@@ -1,0 +1,54 @@
+#!/usr/bin/python3
+"""No single input deletes records: not a typed number, a broker's file, a clock or an unread copy."""
+
+import subprocess
+
+import cases
+import cluster as c
+import pytest
+import web
+
+SETTINGS = {"http.anonymous.writes": "true", "retention.check.interval": "100ms"}
+
+
+@pytest.fixture(scope="module")
+def k():
+    with c.Cluster(1, SETTINGS) as cluster:
+        yield cluster
+
+
+def text(k, *words, code=0):
+    done = k.on_cluster(*words, code=code)
+    return (done.stdout + done.stderr).decode()
+
+
+def filled(k, name, records, *options):
+    k.on_cluster("topic", "create", name, *options)
+    web.produce(k, name, b"".join(b"%d\n" % i for i in range(records)))
+
+
+def values(k, topic):
+    return k.on_cluster("cat", topic).stdout.split()
+
+
+def test_a_tiny_retention_needs_a_unit(k, tmp_path):
+    filled(k, "typed", 10)
+    topics, config = tmp_path / "topics.ini", tmp_path / "broker.conf"
+    topics.write_text("[typed]\nretention.ms = 999\n")
+    for words in (
+        ("topic", "set", "typed", "retention.ms=7", "--yes"),
+        ("topic", "create", "other", "-c", "Retention.ms= 1"),
+        ("cluster", "config", "set", "log.retention.ms=168", "--yes"),
+        ("topic", "apply", str(topics), "--yes"),
+    ):
+        assert "has no unit, and would delete" in text(k, *words, code=2)
+    web.post(k, 1, "topics/typed/settings", {"settings": {"retention.ms": 7}}, status=400)
+    for value, code in (("168", 2), ("168h", 0), ("168ms", 0), ("0", 0), ("-1", 0), ("1000", 0)):
+        config.write_text(f"broker.id = 1\ndata.dir = {tmp_path}/data\nretention.ms = {value}\n")
+        done = subprocess.run([f"{c.BIN}/strandlogd", "--config", config, "--check-config"], capture_output=True, check=False)
+        assert (done.returncode, b"broker.conf:3" in done.stderr) == (code, code == 2)
+    assert len(values(k, "typed")) == 10
+
+
+if __name__ == "__main__":
+    cases.main(__file__)
