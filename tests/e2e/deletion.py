@@ -50,5 +50,25 @@ def test_a_tiny_retention_needs_a_unit(k, tmp_path):
     assert len(values(k, "typed")) == 10
 
 
+def test_topic_set_needs_yes_for_a_loss(k):
+    filled(k, "aging", 10)
+    k.on_cluster("topic", "set", "aging", "retention.ms=1h")
+    for change, loss in (("retention.ms=0", "about 10 records"), ("cleanup.policy=compact", "compaction deletes")):
+        assert loss in text(k, "topic", "set", "aging", change, code=2)
+    assert k.json("topic", "describe", "aging")["settings"] == {"retention.ms": "3600000"}
+    k.on_cluster("topic", "set", "aging", "retention.ms=0", "--yes")
+    c.wait_for("the records expire", lambda: not values(k, "aging"))
+
+
+def test_queue_delete_needs_yes_for_a_loss(k):
+    filled(k, "jobs", 3)
+    k.on_cluster("queue", "create", "idle", "--topic", "jobs", "--from", "end")
+    k.on_cluster("queue", "delete", "idle")
+    k.on_cluster("queue", "create", "busy", "--topic", "jobs", "--from", "start")
+    assert "3 unfinished jobs" in text(k, "queue", "delete", "busy", code=2)
+    k.on_cluster("queue", "delete", "busy", "--yes")
+    k.on_cluster("queue", "delete", "busy", code=3)
+
+
 if __name__ == "__main__":
     cases.main(__file__)

@@ -144,21 +144,36 @@ Result<Exit> show_change(const Invocation& invocation, const client::SettingsPla
   const std::string loss =
       plan.loss.is_none() ? "this deletes no record now\n" : loss_text(plan.loss);
   invocation.print({std::move(document), changes_text(plan) + loss, {plan.topic}});
-  invocation.note("dry run: nothing changed");
-  return Exit::kDone;
+  if (invocation.values.flag("dry-run")) {
+    invocation.note("dry run: nothing changed");
+    return Exit::kDone;
+  }
+  invocation.note("nothing changed; add --yes to accept the loss");
+  return Exit::kUsage;
 }
 
-// On stderr, because scripts read the settings. A quick reader can still take it back.
+// On stderr, because scripts read the settings.
 void note_change(const Invocation& invocation, const client::SettingsPlan& plan) {
   for (const auto& change : plan.changes)
     invocation.note(changes_text({.topic = plan.topic, .changes = {change}}));
-  if (plan.loss.is_none()) return;
-  std::string undo =
-      "deleted records do not return; to restore the old values: strandlog topic set " + plan.topic;
-  for (const auto& [before, after] : plan.changes)
-    undo += before.origin == "topic" ? " " + before.name + "=" + before.value
-                                     : " --unset " + before.name;
-  print_warning(loss_text(plan.loss) + undo);
+  if (!plan.loss.is_none()) invocation.note(loss_text(plan.loss));
+}
+
+bool may_delete(const client::TopicChange& change) {
+  const auto deletes = [](const std::string& name) {
+    return name.find("retention") != std::string::npos || name == "cleanup.policy" ||
+           name == "min.compaction.lag.ms" || name == "remote.storage.enable";
+  };
+  return std::ranges::any_of(change.unset, deletes) ||
+         std::ranges::any_of(change.set, deletes, &SettingMap::value_type::first);
+}
+
+/// A refusal of the change itself stays as it is.
+Error without_estimate(Error error) {
+  const Exit exit = exit_of(error.code);
+  if (exit != Exit::kUsage && exit != Exit::kNotFound && exit != Exit::kConflict)
+    error.text = "cannot estimate what this deletes, so it needs --yes: " + error.text;
+  return error;
 }
 
 Result<Exit> set_settings(Invocation& invocation) {
@@ -173,16 +188,12 @@ Result<Exit> set_settings(Invocation& invocation) {
   const auto plan = plan_change(invocation, admin, change);
   if (invocation.values.flag("dry-run"))
     return plan.ok() ? show_change(invocation, *plan) : plan.error();
-  ASSIGN(const auto topic, alter(invocation, admin, change));
-  const auto may_delete = [](const std::string& name) {
-    return name.find("retention") != std::string::npos || name == "cleanup.policy";
-  };
-  if (plan.ok()) {
-    note_change(invocation, *plan);
-  } else if (std::ranges::any_of(change.unset, may_delete) ||
-             std::ranges::any_of(change.set, may_delete, &SettingMap::value_type::first)) {
-    print_warning("cannot estimate what this deletes: " + plan.error().text);
+  if (!invocation.values.flag("yes")) {
+    if (plan.ok() && !plan->loss.is_none()) return show_change(invocation, *plan);
+    if (!plan.ok() && may_delete(change)) return without_estimate(plan.error());
   }
+  ASSIGN(const auto topic, alter(invocation, admin, change));
+  if (plan.ok()) note_change(invocation, *plan);
   Report report{.document = {{"topic", topic.name}, {"settings", topic.settings}}};
   report.table = "TOPIC " + topic.name + "\n" + settings_text(topic);
   report.names = {topic.name};
@@ -374,7 +385,11 @@ std::vector<Command> topic_commands() {
                    {.name = "dry-run",
                     .type = OptionType::kBool,
                     .help = "change nothing: show the old and new values, and estimate what would "
-                            "be deleted"}},
+                            "be deleted"},
+                   {.name = "yes",
+                    .type = OptionType::kBool,
+                    .help =
+                        "make a change that deletes records, or whose loss cannot be estimated"}},
        .positionals = {name,
                        {.name = "KEY=VALUE",
                         .help =
@@ -384,14 +399,15 @@ std::vector<Command> topic_commands() {
                         .required = false,
                         .repeated = true}},
        .examples = {"strandlog topic set orders retention.ms=1d --dry-run",
-                    "strandlog topic set orders retention.ms=1d",
+                    "strandlog topic set orders retention.ms=1d --yes",
                     "strandlog topic set orders --unset retention.ms"},
        .json =
            R"({"topic":"orders","settings":{"retention.ms":"86400000",…}}, with --dry-run )"
            R"({"topic","dry_run","changes":[{"name","value","origin","new_value","new_origin"}],)"
            R"("loss":{"records","bytes","unknown_partitions","starts_compaction","ends_tiering",)"
            R"("waits_for_jobs","may_delete_jobs","may_hide_topics"}})",
-       .exits = asking({{Exit::kNotFound, "no such topic"}}),
+       .exits = asking({{Exit::kUsage, "invalid usage, or a loss without --yes: nothing changed"},
+                        {Exit::kNotFound, "no such topic"}}),
        .handler = set_settings},
       {.path = "topic add-partitions",
        .summary = "add partitions to a topic; keys may then map to different partitions",

@@ -218,10 +218,27 @@ Result<Exit> pause_queue(Invocation& invocation) {
   return Exit::kDone;
 }
 
+Result<void> check_nothing_is_lost(const Invocation& invocation, client::Admin& admin,
+                                   const std::string& name) {
+  auto queue = lift(admin.describe_queue(name));
+  if (!queue.ok() && queue.error().code == Code::kNotFound)
+    return explained(invocation, queue.error(), "queue list");
+  if (!queue.ok())
+    return Error{queue.error().code,
+                 "cannot count the queue's jobs, so this needs --yes: " + queue.error().text};
+  const uint64_t unfinished = queue->total.unfinished(), dead = queue->total.revivable;
+  if (unfinished + dead == 0) return {};
+  return Error{Code::kInvalidArgument, "this discards " + counted(unfinished, "unfinished job") +
+                                           " and " + counted(dead, "dead job") +
+                                           "; nothing changed: add --yes to delete the queue"};
+}
+
 Result<Exit> delete_queue(Invocation& invocation) {
   const std::string& name = invocation.positionals[0];
   ASSIGN(auto client, invocation.connect());
-  if (const auto done = lift(client.admin().delete_queue(name)); !done.ok())
+  auto admin = client.admin();
+  if (!invocation.values.flag("yes")) TRY(check_nothing_is_lost(invocation, admin, name));
+  if (const auto done = lift(admin.delete_queue(name)); !done.ok())
     return explained(invocation, done.error(), "queue list");
   invocation.print({{{"deleted", name}}, "deleted queue " + printable(name) + "\n", {name}});
   return Exit::kDone;
@@ -341,11 +358,15 @@ std::vector<Command> queue_commands() {
       queue_purge_command(),
       {.path = "queue delete",
        .summary = "permanently delete a queue's progress and configs, but no records",
+       .options = {{.name = "yes",
+                    .type = OptionType::kBool,
+                    .help = "also if it has unfinished or dead jobs, or they cannot be counted"}},
        .positionals = {name},
        .examples = {"strandlog queue delete mail"},
        .json = R"({"deleted"})",
-       .exits =
-           asking({{Exit::kNotFound, "no such queue"}, {Exit::kConflict, "the queue has workers"}}),
+       .exits = asking({{Exit::kUsage, "invalid usage, or jobs would be lost without --yes"},
+                        {Exit::kNotFound, "no such queue"},
+                        {Exit::kConflict, "the queue has workers"}}),
        .handler = delete_queue}};
 }
 
