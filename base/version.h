@@ -17,6 +17,8 @@ constexpr uint32_t kLevelStateImage = 19;
 constexpr uint32_t kLevelRepairs = 20;
 /// Below this level, a broker runs only the catalog; see FloorGate.
 constexpr uint32_t kFloorFeatureLevel = 23;
+/// The catalog stores the brokers' lifetimes, and when a topic was deleted.
+constexpr uint32_t kLevelLifetimes = 24;
 constexpr uint32_t kSupportedFeatureLevel = 24;
 
 /// Ends each refusal of a cluster, peer or cap below kFloorFeatureLevel.

@@ -56,6 +56,7 @@ strandlog_library(broker
     catalog/catalog.cc
     catalog/catalog_assignment.cc
     catalog/catalog_deletion.cc
+    catalog/catalog_lifetimes.cc
     catalog/catalog_recovery.cc
     catalog/catalog_repairs.cc
     catalog/catalog_tables.cc
@@ -88,6 +89,7 @@ strandlog_library(broker
     common/events.cc
     common/internal_client.cc
     common/batch_scan.cc
+    common/lifetimes.cc
     common/memory_budget.cc
     common/queue_settings.cc
     common/responder.cc
@@ -307,6 +309,7 @@ strandlog_library(broker
     tiering/tier_step.cc
     tiering/tiering.cc
     view/disk_comparison.cc
+    view/lifetime_view.cc
     view/log_shortener.cc
     view/partition_locator.cc
     view/peer_health.cc

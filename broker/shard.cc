@@ -51,6 +51,7 @@ Shard::Shard(const BrokerConfig& config, Self self, Clock& clock, Random& random
                 listeners_.get()},
       catalog_services_{cluster_.get(), repair_.get(), listeners_.get()} {
   follow_topic_expiry(replicas_.trim_gate(), catalog_, config_, turn_, broker_state_);
+  lifetimes_.follow_lifetimes(config_);
 }
 
 Shard::~Shard() = default;
@@ -237,6 +238,7 @@ void Shard::tick() {
       conditions().raise(condition_kind("catalog-row-malformed"), errors.begin()->second.text);
     replicas_.tick();
     health_.watch_brokers(turn_.now);
+    lifetimes_.follow_lifetimes(config_);
     watch_space();
     for (Service* service : timed) service->tick();
   }
@@ -292,6 +294,7 @@ void Shard::send() {
   announcement.space = health_.space(self_.address.broker);
   announcement.links = &health_.links().own_report();
   announcement.disk = health_.disks().report_of(self_.address.broker);
+  announcement.lifetimes = config_.own_lifetimes;
   announcement.is_expected = [this](BrokerId peer) { return listeners_->gate.expects(peer); };
   announcement.outlived_by = [this](BrokerId peer) { return health_.sessions().outlived_by(peer); };
   for (Uid uid : replicas_.faulty()) {

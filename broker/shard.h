@@ -12,6 +12,7 @@
 #include "broker/kafka/port.h"
 #include "broker/security/security.h"
 #include "broker/space/space_account.h"
+#include "broker/view/lifetime_view.h"
 #include "broker/view/service.h"
 #include "broker/view/shard_context.h"
 
@@ -80,7 +81,7 @@ class Shard {
   const Inspector& inspector() const;
   /// For the HTTP port and the ZAP handler.
   Security& security() { return security_; }
-  /// Every part reads this object. Only a reload of settings or keys may change it, between turns.
+  /// Every part reads this object. A reload of settings or keys may change it, between turns.
   BrokerConfig& config() { return config_; }
   /// For faults of the process around the event loop.
   Conditions& conditions() { return reporter_.conditions(); }
@@ -156,6 +157,7 @@ class Shard {
                               Router(turn_, locator_, client_, scheduler_)};
   SpaceAccount space_{config_, self_,    turn_,   store_,  replicas_,
                       peers_,  catalog_, health_, metrics_};
+  LifetimeView lifetimes_{context_};
   Security security_{config_, turn_, broker_state_, catalog_, transport_, metrics_, reporter_};
 
   // ---- all other parts, in groups whose headers only shard.cc needs

@@ -210,6 +210,13 @@ struct Removal {
   bool operator==(const Removal&) const = default;
 };
 
+/// From feature level 24. The cluster's lifetimes follow from these; see agree_on_lifetimes().
+struct ReportLifetimes {
+  BrokerId broker;
+  LifetimeReport report;
+  bool operator==(const ReportLifetimes&) const = default;
+};
+
 using wire::SnapshotPart;
 
 using CommandVariant =
@@ -217,7 +224,8 @@ using CommandVariant =
                  RestartCreation, MoveReplica, GroupMembers, AlterTopic, WantBroker, ForgetBroker,
                  CancelMove, WriteOff, SnapshotPart, SetFeatureLevel, SetLogStart, Reassign,
                  PauseBalancing, ChangeAccess, ChangeConfigs, ChangeDeletion, RestoreState,
-                 PauseRepairs, GrowPartitions, BarReplica, InviteBroker, SetBrokerCount>;
+                 PauseRepairs, GrowPartitions, BarReplica, InviteBroker, SetBrokerCount,
+                 ReportLifetimes>;
 using Command = LargeVariant<CommandVariant>;
 
 /// The topic that the command takes away from clients; null for other commands.
@@ -248,6 +256,7 @@ struct TableHead {
   bool are_repairs_paused = false;
   uint64_t broker_count = 0;
   std::vector<Removal> removals = {};
+  std::optional<Lifetimes> lifetimes = {};
   bool operator==(const TableHead&) const = default;
 };
 struct BrokerRow {
@@ -257,6 +266,7 @@ struct BrokerRow {
   uint64_t start = 0;  ///< no two starts of brokers have the same
   Software software = {};
   StoreId displaced = {};
+  std::optional<LifetimeReport> lifetimes = {};
   bool operator==(const BrokerRow&) const = default;
 };
 struct TopicRow {

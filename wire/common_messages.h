@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "base/version.h"
 #include "wire/backup/recovery_state.h"
+#include "wire/lifetimes.h"
 #include "wire/topic_partition.h"
 
 namespace strandlog::wire {

@@ -241,6 +241,7 @@ struct PeerMessage {
   std::vector<SurvivorReport> survivors = {};
   std::optional<CommitList> commits = {};  ///< only for replicas that have sent `takes_notices`
   uint64_t commits_seen = 0;  ///< the last list of `to_boot` that followed without a gap
+  std::optional<LifetimeReport> lifetimes = {};  ///< with `faulty`; version 0.5.0 sends none
   bool operator==(const PeerMessage&) const = default;
 };
 

@@ -70,17 +70,18 @@ class SettingsView {
   }
 
  private:
-  /// The cluster's defaults, and for a topic also those of this broker.
+  /// The cluster's defaults, and for a topic also those of the brokers.
   DynamicConfigs defaults(bool is_for_topic) const {
     DynamicConfigs rows;
-    rows.apply({{}, catalog_.configs().of({})});
-    const wire::ConfigEntity broker = DynamicConfigs::of_broker(config_.id);
-    if (is_for_topic) rows.apply({broker, catalog_.configs().of(broker)});
+    for (const auto& [entity, values] : catalog_.configs().rows()) {
+      if (entity.kind != wire::ConfigEntity::Kind::kBroker) break;
+      if (is_for_topic || entity.name.empty()) rows.apply({entity, values});
+    }
     return rows;
   }
 
   wire::KeepRule keep_rule(const SettingMap& settings) const {
-    const ExpiryRule rule = configured_retention(settings, config_);
+    const ExpiryRule rule = configured_retention(settings, config_.lifetimes);
     const CleanupPolicy policy = cleanup_policy_of(settings);
     return {rule.ms,           rule.bytes,
             policy.compacts,   is_tiered(settings),

@@ -147,9 +147,15 @@ std::vector<KafkaConfigValue> topic_configs(const BrokerConfig& config,
                                             const DynamicConfigs& dynamic,
                                             const SettingMap& settings, size_t replicas) {
   std::vector<KafkaConfigValue> configs;
+  const SettingMap defaults = dynamic.with_defaults({}, config.id);
   for (const TopicConfig& row : topic_config_table::kRows) {
     KafkaConfigValue one = default_of(row, config, replicas);
-    add_dynamic_values(dynamic, config.id, std::string(row.synonym), one);
+    const std::string synonym(row.synonym);
+    add_dynamic_values(dynamic, is_deleting_config(row.name) ? BrokerId{} : config.id, synonym,
+                       one);
+    if (const auto kept = defaults.find(one.name);
+        kept != defaults.end() && kept->second != one.value)
+      one.override_with({synonym, kept->second, ConfigSource::kBroker});
     if (const auto own = settings.find(one.name); own != settings.end())
       one.override_with({one.name, own->second, ConfigSource::kTopic});
     if (!one.value.empty() || row.is_list()) configs.push_back(std::move(one));
@@ -183,13 +189,14 @@ std::vector<KafkaConfigValue> broker_configs(const BrokerConfig& config,
       {"listener.security.protocol.map", protocols},
       {"listeners", listeners},
       {"log.dirs", config.data_dir},
-      {"log.retention.hours", as_int(config.retention_ms < 0 ? -1 : config.retention_ms / kHourMs),
+      {"log.retention.hours",
+       as_int(config.lifetimes.retention_ms < 0 ? -1 : config.lifetimes.retention_ms / kHourMs),
        kInt},
       {"node.id", to_string(config.id.value), kInt},
-      {"offsets.retention.minutes", as_int(config.offsets_retention_ms / kMinuteMs), kInt},
+      {"offsets.retention.minutes", as_int(config.lifetimes.offsets_ms / kMinuteMs), kInt},
       {"offsets.topic.replication.factor", to_string(replicas), kInt},
       {"transaction.state.log.replication.factor", to_string(replicas), kInt},
-      {"transactional.id.expiration.ms", as_int(config.transactions.id_expiration_ms), kInt},
+      {"transactional.id.expiration.ms", as_int(config.lifetimes.transactional_id_ms), kInt},
   };
   for (const auto& [option, use, in_kafka] : broker_settings()) {
     if (in_kafka.name.empty()) continue;

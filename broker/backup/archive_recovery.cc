@@ -41,7 +41,7 @@ Async<wire::AnswerBody> ArchiveRecovery::serve(wire::BackupRequest request) {
       !request.dry_run && !is_archived(*topic) && context_.catalog.awaits_recovery();
   const ArchiveRow& row = context_.row();
   if (answer.url.empty() && is_archived(*topic) && row.point != 0 &&
-      context_.turn.wall_ms - row.point_ms < context_.config.archive.retention_ms)
+      context_.turn.wall_ms - row.point_ms < context_.config.lifetimes.restore_point_ms)
     co_return Error{Code::kConflict, "the cluster has a backup, but " +
                                          name_of(context_.config.id) + " has no archive.url"};
   if (!answer.archive.empty() && is_archived(*topic)) {

@@ -62,7 +62,9 @@ Async<ArchiveAudit::Findings> ArchiveSweep::run(store::PointName name, store::Re
   }
   ArchiveAudit audit(context_, name.archive, point);
   AWAIT_ASSIGN(const ArchiveAudit::Findings findings, audit.run(audit_, true));
-  if (findings.replaceable || !context_.turn.clock.is_confirmed()) co_return findings;
+  if (findings.replaceable || !context_.turn.clock.is_confirmed() ||
+      !context_.config.are_lifetimes_known)
+    co_return findings;
   auto expiring = expire(name, point);
   const Result<void> expired = co_await expiring;
   if (!expired.ok() && expired.error().code != Code::kBusy) co_return expired.error();

@@ -34,7 +34,7 @@ Async<store::PointName> PointWriter::run() {
   AWAIT_TRY(renew_claim(context_));  // its commit also shows that the catalog was current
 
   const store::PointName name{context_.archive(), context_.row().claim, time_ms_,
-                              context_.config.archive.retention_ms};
+                              context_.config.lifetimes.restore_point_ms};
   AWAIT_TRY(await_uploads(name.archive.logs()));
   if (options_.checks) AWAIT_TRY(check_objects());
   AWAIT_TRY(confirm_claim(context_));

@@ -89,7 +89,7 @@ Async<SharedPoint> find_recovery_point(BackupContext& context, const Catalog& ca
   const ArchiveRow row = ArchiveRow::of(catalog);
   store::Archive archive{context.config.archive.url, row.id};
   if (archive.root.empty() && row.point != 0 &&
-      context.turn.wall_ms - row.point_ms < context.config.archive.retention_ms)
+      context.turn.wall_ms - row.point_ms < context.config.lifetimes.restore_point_ms)
     co_return Error{Code::kConflict, "the cluster has a backup, but " + name_of(context.config.id) +
                                          " has no archive.url"};
   SharedPoint first;

@@ -72,6 +72,7 @@ Result<Catalog> Catalog::from(CatalogState state) {
   catalog.feature_level_ = state.feature_level;
   catalog.is_balancing_paused_ = state.is_balancing_paused;
   catalog.repairs_ = std::move(state.repairs);
+  catalog.lifetimes_ = state.lifetimes;
   catalog.access_ = std::move(state.access);
   catalog.access_version_ = catalog.shared_version_ = catalog.serving_version_ = state.applied;
   catalog.configs_ = DynamicConfigs(std::move(state.configs));
@@ -171,7 +172,8 @@ void Catalog::apply_one(const wire::catalog::RegisterBroker& command) {
   StoreId displaced = broker.displaced;
   if (!same_store && feature_level_ >= kLevelRepairs)
     displaced = displaced == command.address.store ? StoreId{} : broker.address.store;
-  broker = {command.address, command.boot_epoch, broker.wanted, start, command.software, displaced};
+  broker = {command.address,  command.boot_epoch, broker.wanted,   start,
+            command.software, displaced,          broker.lifetimes};
   repairs_.removals.erase(command.address.broker);
   changes_.brokers.insert(command.address.broker);
   if (same_store) return;
@@ -408,6 +410,7 @@ void Catalog::apply_one(const wire::catalog::ForgetBroker& command) {
   removed_.insert(command.store);
   note_removal(command.broker, command.store);
   drop_assignments_to(command.broker);
+  update_lifetimes();
   changes_.brokers.insert(command.broker);
   forget_lost_in_tombstones();
 }

@@ -101,6 +101,7 @@ struct CatalogBroker {
   wire::Software software = {};
   /// The store that had the ID before this one. Nil if this one has taken its own ID back.
   StoreId displaced = {};
+  std::optional<wire::LifetimeReport> lifetimes = {};  ///< the last that it has reported
   bool operator==(const CatalogBroker&) const = default;
 };
 
@@ -132,6 +133,7 @@ struct CatalogState {
   uint64_t next_epoch_base = 0;
   uint64_t subscription_base = 0;
   RepairState repairs = {};
+  std::optional<wire::Lifetimes> lifetimes = {};
 };
 
 /// What commands may have changed: the rest of a kept copy still stands, founding and counters
@@ -177,6 +179,9 @@ class Catalog {
   uint32_t feature_level() const { return feature_level_; }
   bool is_balancing_paused() const { return is_balancing_paused_; }
   const RepairState& repairs() const { return repairs_; }
+  /// Nothing until every broker has reported its own, which needs feature level 24. They belong to
+  /// one cluster's brokers, so neither a restore nor a link carries them.
+  const std::optional<wire::Lifetimes>& lifetimes() const { return lifetimes_; }
   /// The removal of this ID whose data directory may rejoin; otherwise null.
   const wire::catalog::Removal* invitation_of(BrokerId broker) const;
   uint64_t chain() const { return chain_; }  ///< of the entry applied last; 0: not known
@@ -278,6 +283,8 @@ class Catalog {
   void apply_one(const wire::catalog::BarReplica& command);
   void apply_one(const wire::catalog::InviteBroker& command);
   void apply_one(const wire::catalog::SetBrokerCount& command);
+  void apply_one(const wire::catalog::ReportLifetimes& command);
+  void update_lifetimes();
   void note_removal(BrokerId broker, const StoreId& store);
   void unbar_returned_replicas();
   void begin_recovery(const wire::TopicPartition& where, CatalogPartition& partition,
@@ -330,6 +337,7 @@ class Catalog {
   uint32_t feature_level_ = kFirstFeatureLevel;
   bool is_balancing_paused_ = false;
   RepairState repairs_;
+  std::optional<wire::Lifetimes> lifetimes_;
   AccessTables access_;
   Index access_version_;
   Index shared_version_, serving_version_;

@@ -105,8 +105,8 @@ class Reader {
   void operator()(wire::catalog::TableHead row) { head = std::move(row); }
   void operator()(wire::catalog::BrokerRow row) {
     BrokerId id = row.address.broker;
-    state_.brokers[id] = {std::move(row.address),  row.boot_epoch, row.wanted, row.start,
-                          std::move(row.software), row.displaced};
+    state_.brokers[id] = {std::move(row.address),  row.boot_epoch, row.wanted,   row.start,
+                          std::move(row.software), row.displaced,  row.lifetimes};
   }
   void operator()(wire::catalog::TopicRow row) {
     sizes_[row.topic] = row.partitions;
@@ -181,6 +181,7 @@ class Reader {
     state_.next_epoch_base = head->next_epoch_base;
     state_.subscription_base = head->subscription_base;
     state_.repairs = {head->are_repairs_paused, head->broker_count};
+    state_.lifetimes = head->lifetimes;
     for (const auto& removal : head->removals) state_.repairs.removals[removal.broker] = removal;
     return Catalog::from(std::move(state_));
   }
@@ -351,13 +352,14 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
                                catalog.last_subscription_id().value - catalog.applied().value,
                                catalog.repairs().is_paused,
                                catalog.repairs().broker_count,
-                               std::move(removals)});
+                               std::move(removals),
+                               catalog.lifetimes()});
   for (BrokerId id : changes.brokers) {
     auto broker = catalog.brokers().find(id);
     if (broker != catalog.brokers().end()) {
       const CatalogBroker& known = broker->second;
       put(wire::catalog::BrokerRow{known.address, known.boot_epoch, known.wanted, known.start,
-                                   known.software, known.displaced});
+                                   known.software, known.displaced, known.lifetimes});
     } else {
       batch.erase(broker_key(id));
     }

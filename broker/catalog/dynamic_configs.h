@@ -33,15 +33,22 @@ class DynamicConfigs {
   /// The broker's own value, or else the cluster's.
   std::optional<int64_t> broker_number(BrokerId broker, const std::string& name) const;
   /// A topic's own settings, completed with the dynamic defaults of this broker and of the cluster.
+  /// Those that delete records are the same for every broker.
   SettingMap with_defaults(SettingMap settings, BrokerId broker) const;
+  /// Earlier versions let a single broker have a default that deletes records. For each such topic
+  /// config, this has the stored value that keeps the most. It can only make all brokers keep more.
+  const SettingMap& kept_by_brokers() const { return kept_by_brokers_; }
   bool has_client_quotas() const {
     const auto first = rows_.lower_bound({Entity::Kind::kClient});
     return first != rows_.end() && first->first.kind <= Entity::Kind::kUserClient;
   }
 
  private:
+  void find_kept_by_brokers();
+
   Rows rows_;
   StateTables tables_;
+  SettingMap kept_by_brokers_;
 };
 
 }  // namespace strandlog::broker

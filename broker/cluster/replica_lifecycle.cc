@@ -245,7 +245,8 @@ bool ReplicaLifecycle::has_room_for_deleted() const {
 }
 
 bool ReplicaLifecycle::is_over(const Deletion& deleted) const {
-  return turn_.now >= deleted.seen.plus_ms(config_.delete_grace_ms);
+  return config_.are_lifetimes_known &&
+         turn_.now >= deleted.seen.plus_ms(config_.lifetimes.deleted_topic_ms);
 }
 
 // Its creation or its move was given up before it ever voted or acknowledged; another replica took

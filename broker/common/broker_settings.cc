@@ -54,6 +54,13 @@ template <auto... path>
 constexpr SettingUse reloadable() {
   return bound_to<path...>(true);
 }
+/// It sets this broker's own value, and gets the one that applies.
+template <auto field>
+constexpr SettingUse lifetime() {
+  return {true,
+          [](BrokerConfig& config, int64_t value) { config.own_lifetimes.values.*field = value; },
+          [](const BrokerConfig& config) { return config.lifetimes.*field; }};
+}
 constexpr SettingUse kReadByCode{false, nullptr, nullptr};
 constexpr SettingUse kReloadedByCode{true, nullptr, nullptr};
 
@@ -415,7 +422,7 @@ const std::vector<BrokerSetting>& broker_settings() {
         .min = 1000,
         .max = 3650 * kDayMs,
         .help = "how long the committed offsets of a consumer group without members are kept"},
-       reloadable<&BrokerConfig::offsets_retention_ms>()},
+       lifetime<&wire::Lifetimes::offsets_ms>()},
       {{.name = "delete.topic.enable",
         .type = OptionType::kBool,
         .fallback = "true",
@@ -451,14 +458,14 @@ const std::vector<BrokerSetting>& broker_settings() {
         .min = 1000,
         .max = 36'500 * kDayMs,
         .help = "how far back the cluster can be restored"},
-       reloadable<&BrokerConfig::archive, &ArchiveConfig::retention_ms>()},
+       lifetime<&wire::Lifetimes::restore_point_ms>()},
       {{.name = "delete.grace",
         .type = OptionType::kDuration,
         .fallback = "10m",
         .min = 0,
         .max = 3650 * kDayMs,
         .help = "how long a deleted topic can be undeleted, unless disk space is low"},
-       reloadable<&BrokerConfig::delete_grace_ms>()},
+       lifetime<&wire::Lifetimes::deleted_topic_ms>()},
       {bytes_option("restore.max.bytes.per.second", "0", 0, int64_t{1} << 40,
                     "maximum rate at which this broker sends data to replicas that are being "
                     "rebuilt; 0: no limit"),
@@ -514,7 +521,7 @@ const std::vector<BrokerSetting>& broker_settings() {
                 "it; -1: no time limit",
         .takes_units_of = OptionType::kDuration,
         .check = check_retention_unit},
-       reloadable<&BrokerConfig::retention_ms>(),
+       lifetime<&wire::Lifetimes::retention_ms>(),
        {"log.retention.ms", kLong}},
       {{.name = "retention.bytes",
         .type = OptionType::kInteger,
@@ -524,7 +531,7 @@ const std::vector<BrokerSetting>& broker_settings() {
         .help = "the oldest records of a partition may be deleted while it is larger than this; a "
                 "topic can override it; -1: no size limit",
         .takes_units_of = OptionType::kBytes},
-       reloadable<&BrokerConfig::retention_bytes>(),
+       lifetime<&wire::Lifetimes::retention_bytes>(),
        {"log.retention.bytes", kLong}},
       {bytes_option(
            "disk.budget", "0", 0, int64_t{1} << 50,
@@ -567,7 +574,7 @@ const std::vector<BrokerSetting>& broker_settings() {
         .max = 3650 * kDayMs,
         .help = "how long after a promotion or failover retention spares a partition whose copied "
                 "records a group has not read"},
-       reloadable<&BrokerConfig::links, &LinkConfig::unread_retention_ms>()},
+       lifetime<&wire::Lifetimes::unread_ms>()},
       {{.name = "link.export.users.to",
         .type = OptionType::kList,
         .unit = "USER,…",
@@ -590,7 +597,7 @@ const std::vector<BrokerSetting>& broker_settings() {
         .min = 1000,
         .max = 3650 * kDayMs,
         .help = "how long the coordinator keeps a transactional ID that has no transaction"},
-       reloadable<&BrokerConfig::transactions, &TransactionConfig::id_expiration_ms>()},
+       lifetime<&wire::Lifetimes::transactional_id_ms>()},
       {{.name = "max.transactional.ids",
         .type = OptionType::kInteger,
         .unit = "N",

@@ -15,6 +15,7 @@
 #include "base/version.h"
 #include "broker/common/kafka_endpoint.h"
 #include "store/store.h"
+#include "wire/lifetimes.h"
 
 namespace strandlog::broker {
 
@@ -55,7 +56,6 @@ struct CleanerConfig {
 struct ArchiveConfig {
   std::string url = {};  ///< empty: no backups
   int64_t interval_ms = 300'000;
-  int64_t retention_ms = 14 * int64_t{86'400'000};
   uint64_t bytes_per_second = 0;  ///< 0: no limit
   uint64_t object_bytes = 8u << 20;
   uint64_t memory_bytes = 64u << 20;  ///< for uploads, and as much again during a restore
@@ -65,7 +65,6 @@ struct ArchiveConfig {
 struct LinkConfig {
   uint64_t bytes_per_second = 100u << 20;    ///< 0: no limit
   uint64_t memory_bytes = 32u << 20;         ///< for the responses of all sources
-  int64_t unread_retention_ms = 86'400'000;  ///< see UnreadHold
   std::set<std::string> exports_users_to = {};
 };
 
@@ -80,7 +79,6 @@ struct GroupLimits {
 
 struct TransactionConfig {
   int64_t max_timeout_ms = 900'000;
-  int64_t id_expiration_ms = 604'800'000;
   uint64_t max_ids = 100'000;  ///< in one partition of __groups
 };
 
@@ -126,16 +124,12 @@ struct BrokerConfig {
   int64_t create_timeout_ms = 10'000;     ///< an unfinished creation begins anew elsewhere
   int64_t replace_after_ms = 600'000;     ///< replicas of a silent broker are made elsewhere
   bool repairs_enabled = true;            ///< see broker/view/repairs.h
-  int64_t delete_grace_ms = 0;            ///< a deleted topic's records lie here so long
   uint64_t restore_bytes_per_second = 0;  ///< to replicas that are being made anew; 0: no limit
   uint64_t restore_busy_bytes_per_second = 40u << 20;  ///< the same while clients write; 0: as ever
   uint32_t restore_concurrency = 16;                   ///< of them to one broker at a time
-  int64_t retention_ms = 7 * 24 * 3600 * int64_t{1000};  ///< of topics that set none; -1: for ever
-  int64_t retention_bytes = -1;                          ///< of a partition; -1: no bound
   int64_t retention_check_ms = 5'000;                    ///< between looks at what may go
   uint64_t disk_budget = 0;                              ///< of all logs here; 0: no bound
   int64_t scrub_interval_ms = 7 * 24 * 3600 * int64_t{1000};  ///< all is read once in it; 0: never
-  int64_t offsets_retention_ms = 7 * 24 * 3600 * int64_t{1000};  ///< of groups without members
   uint32_t max_feature_level = kSupportedFeatureLevel;  ///< the cluster's level does not rise above
   int64_t max_clock_skew_ms = 5000;         ///< a clock further from the cluster's time is not used
   uint64_t max_unpacked_bytes = 64u << 20;  ///< of one compressed batch
@@ -147,6 +141,7 @@ struct BrokerConfig {
   bool is_unverified_copy = false;                ///< of the data directory; see CopyGuard
   uint32_t directory_level = kFirstFeatureLevel;  ///< in its file FORMAT; see FloorGate
   store::StoreOptions store{.journal_max_bytes = 512u << 20};
+  wire::LifetimeReport own_lifetimes;  ///< only reported: `lifetimes` has those that apply
   KafkaConfig kafka;
   BalanceConfig balance;
   CleanerConfig cleaner;
@@ -158,6 +153,11 @@ struct BrokerConfig {
   bool deletes_topics = true;
   std::string rack;      ///< empty: none
   std::string data_dir;  ///< only shown
+
+  // ---- kept up to date by follow_lifetimes()
+  wire::Lifetimes lifetimes;
+  /// False while a broker may want a longer one. Nothing may be deleted because of them then.
+  bool are_lifetimes_known = true;
 
   // ---- no settings
   uint32_t supported_feature_level = kSupportedFeatureLevel;  ///< lower: as an older build

@@ -61,8 +61,8 @@ Result<void> check_tier_change(const SettingMap& before, const SettingMap& after
     return Error{
         Code::kInvalidArgument,
         "remote.storage.enable=true cannot be combined with compaction or archive.enable=false"};
-  TRY(check_local_retention(after, kRetentionMs, config.retention_ms));
-  return check_local_retention(after, kRetentionBytes, config.retention_bytes);
+  TRY(check_local_retention(after, kRetentionMs, config.lifetimes.retention_ms));
+  return check_local_retention(after, kRetentionBytes, config.lifetimes.retention_bytes);
 }
 
 }  // namespace strandlog::broker

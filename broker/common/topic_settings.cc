@@ -7,6 +7,7 @@
 
 #include "base/decimal.h"
 #include "base/option_types.h"
+#include "broker/common/lifetimes.h"
 #include "broker/common/tier_settings.h"
 #include "broker/common/topic_config_table.h"
 
@@ -149,6 +150,21 @@ CleanupPolicy cleanup_policy_of(const SettingMap& settings) {
   if (const auto ratio = settings.find(kMinDirtyRatio); ratio != settings.end())
     policy.min_dirty_ratio = ratio_of(ratio->second).value_or(policy.min_dirty_ratio);
   return policy;
+}
+
+bool is_deleting_config(std::string_view name) {
+  return name == kRetentionMs || name == kRetentionBytes || name == kCleanupPolicy ||
+         name == kDeleteRetentionMs || name == kMinCompactionLagMs;
+}
+
+std::string keeping_more(const std::string& name, const std::string& a, const std::string& b) {
+  if (name != kCleanupPolicy)
+    return std::to_string(longer_limit(number_of(a).value_or(-1), number_of(b).value_or(-1)));
+  std::string both;
+  for (const std::string& policy : split_list(a)) {
+    if (b.find(policy) != std::string::npos) both.append(both.empty() ? "" : ",").append(policy);
+  }
+  return both;
 }
 
 bool uses_log_append_time(const SettingMap& settings) {

@@ -44,6 +44,10 @@ struct CleanupPolicy {
 CleanupPolicy cleanup_policy_of(const SettingMap& settings);
 /// Cheaper than the whole policy.
 bool is_compacted(const SettingMap& settings);
+/// A lower value of this topic config, or a further policy, deletes records that are kept now.
+bool is_deleting_config(std::string_view name);
+/// For such a config: the value that deletes only what both `a` and `b` delete.
+std::string keeping_more(const std::string& name, const std::string& a, const std::string& b);
 
 /// Kafka's names, numbers and meanings; kInvalidArgument names what there is and what fits.
 /// segment.bytes counts only below the broker's.

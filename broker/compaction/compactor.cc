@@ -33,6 +33,7 @@ std::optional<CompactionRule> Compactor::rule_for(const Replica* replica) const 
   const BrokerConfig& config = context_.config;
   const CatalogTopic* topic = context_.catalog.topic(replica->spec.topic);
   if (topic == nullptr || is_being_restored(*topic) || context_.catalog.awaits_recovery() ||
+      !context_.broker_state.is_registered ||
       context_.turn.now < context_.broker_state.replays_catalog_until)
     return std::nullopt;
   const SettingMap settings = context_.catalog.settings_of(*topic, config.id);

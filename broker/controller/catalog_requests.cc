@@ -262,7 +262,7 @@ void TopicRequests::remove(const ReplyTo& to, const std::string& name, Time dead
   if (const auto allowed = check_deletable(config_, *topic); !allowed.ok())
     return to.fail(allowed.error().code, allowed.error().text);
   if (!deletions_.contains(topic->id)) {
-    const bool is_kept = config_.delete_grace_ms > 0;
+    const bool is_kept = config_.lifetimes.deleted_topic_ms > 0 || !config_.are_lifetimes_known;
     const uint64_t base = epoch_base_after(catalog_, leaders_, *topic);
     auto proposed = is_kept ? writer_.propose(wire::catalog::ChangeDeletion{
                                   .topic = topic->id, .next_epoch_base = base})

@@ -29,6 +29,16 @@ Result<void> check_entity(const Catalog& catalog, const wire::ChangeConfigs& cha
     return DynamicConfigs::of_broker(broker.first) == change.entity;
   });
   if (!exists) return Error{Code::kNotFound, "the cluster has no broker with this ID"};
+  const SettingMap& stored = catalog.configs().of(change.entity);
+  for (const auto& [config, value] : change.set) {
+    const TopicConfig* row = find_topic_config_by_synonym(config);
+    const bool is_unchanged = stored.contains(config) && stored.at(config) == value;
+    if (row != nullptr && is_deleting_config(row->name) && !is_unchanged)
+      return Error{Code::kInvalidArgument,
+                   config +
+                       " deletes records on all replicas, so one broker cannot have its own: set "
+                       "it for the cluster or for a topic"};
+  }
   return {};
 }
 

@@ -2,6 +2,7 @@
 
 #include "broker/catalog/internal_replicas.h"
 #include "broker/controller/deleted_topics.h"
+#include "broker/view/lifetime_view.h"
 
 namespace strandlog::broker {
 namespace {
@@ -50,6 +51,8 @@ void Controller::lead() {
   recovery_.tell_what_is_written_off(writer_);
   registry_.raise_feature_level();
   if (writer_.is_below_floor()) return;
+  for (const auto& report : unstored_lifetimes(config_, catalog_, health_))
+    writer_.propose_once("lifetimes " + std::to_string(report.broker.value), report);
   for (const auto& report : lifecycle_.open_reports()) on_report(report);
   // Moves take the next uids before topics do, because a topic that loses them is replanned at
   // once.

@@ -237,7 +237,7 @@ void TransactionCoordinator::tick() {
         abort_if_late(log, id);
       }
     }
-    if (turn_.clock.is_confirmed()) expire_ids(log);
+    if (turn_.clock.is_confirmed() && config_.are_lifetimes_known) expire_ids(log);
     most_ids = std::max<uint64_t>(most_ids, log.transactions->all().size());
   }
   metrics_.counters[counter_name("transactional_ids_max")] = most_ids;
@@ -269,7 +269,7 @@ void TransactionCoordinator::abort_if_retired(const CoordinatorLogs::Led& log,
 void TransactionCoordinator::expire_ids(const CoordinatorLogs::Led& log) {
   size_t seen = 0;
   for (const auto& [updated_ms, id] : log.transactions->idle()) {
-    if (turn_.wall_ms - updated_ms <= config_.transactions.id_expiration_ms ||
+    if (turn_.wall_ms - updated_ms <= config_.lifetimes.transactional_id_ms ||
         ++seen > kExpiriesPerTick)
       return;
     if (!live_.contains(id) && !propose(log, live_of(log, id), wire::TransactionState{id}).ok())

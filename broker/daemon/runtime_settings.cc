@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/option_types.h"
 #include "broker/common/broker_settings.h"
+#include "broker/common/lifetimes.h"
 
 namespace strandlog::broker {
 namespace {
@@ -55,6 +56,10 @@ void apply_startup_settings(const OptionValues& values, BrokerConfig& config) {
 
 void apply_runtime_settings(const OptionValues& values, BrokerConfig& config) {
   apply_bound_settings(values, true, config);
+  config.own_lifetimes.stated = 0;
+  for (const LifetimeSetting& setting : kLifetimeSettings) {
+    if (values.origin(setting.name) != Origin::kDefault) config.own_lifetimes.stated |= setting.bit;
+  }
   config.security.super_users = super_users_in(values);
   config.links.exports_users_to.clear();
   if (values.has("link.export.users.to")) {

@@ -11,7 +11,7 @@ constexpr int16_t kLastLookupOfOneGroup = 3;
 constexpr int64_t kSweepGroupsMs = 60'000;
 
 int64_t renewal_ms(const BrokerConfig& config) {
-  return std::min<int64_t>(config.offsets_retention_ms / 4, 3'600'000);
+  return std::min<int64_t>(config.lifetimes.offsets_ms / 4, 3'600'000);
 }
 
 void note_uncopied(SyncRound& round, const std::string& group, const std::string& why) {

@@ -13,8 +13,8 @@ constexpr int64_t kLinkCleanupMs = 60'000;
 constexpr size_t kBrokersReachedAtOnce = 16;
 
 uint64_t offsets_past_retention(const LinkContext& context, const Replica& leader) {
-  const ExpiryRule rule =
-      configured_retention(context.catalog.topic(leader.spec.topic)->settings, context.config);
+  const ExpiryRule rule = configured_retention(context.catalog.topic(leader.spec.topic)->settings,
+                                               context.config.lifetimes);
   const auto start =
       decide_trim({rule.ms, rule.bytes}, *leader.stored, context.store.pieces(leader.spec.uid),
                   leader.commit, context.turn.wall_ms);

@@ -244,7 +244,7 @@ class PromotionPlanner {
                    "these groups stay at the source, where they get no new records of the promoted "
                    "topics; their offsets keep following",
                    left);
-    const int64_t hold_ms = round_.context.config.links.unread_retention_ms;
+    const int64_t hold_ms = round_.context.config.lifetimes.unread_ms;
     const std::string when = "once its groups have read them, or after " +
                              fixed(static_cast<double>(hold_ms) / 3'600'000, 1) +
                              " hours (link.unread.retention)";

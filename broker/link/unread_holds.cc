@@ -82,7 +82,8 @@ Async<> release_read_holds(LinkContext& context) {
   }
   // Their end must not depend on the groups' coordinators.
   for (auto one = holds.begin(); one != holds.end();) {
-    if (context.turn.wall_ms < one->second.since_ms + context.config.links.unread_retention_ms) {
+    if (!context.config.are_lifetimes_known ||
+        context.turn.wall_ms < one->second.since_ms + context.config.lifetimes.unread_ms) {
       ++one;
       continue;
     }

@@ -218,6 +218,11 @@ void Retention::limit_segments(const Replica& replica) {
 }
 
 void Retention::tick() {
+  const std::pair defaults(config_.lifetimes, config_.are_lifetimes_known);
+  if (std::exchange(defaults_, defaults) != defaults) {
+    enforcing_.include_all();
+    segments_limited_at_ = {};
+  }
   if (segments_limited_at_ != catalog_.shared_version() && limiting_.start(turn_.now, 0)) {
     segments_limited_at_ = catalog_.shared_version();
   }
@@ -229,13 +234,10 @@ void Retention::tick() {
     next_look_ = turn_.now.plus_ms(config_.retention_check_ms);
     health_.forget_budgets_of_unreachable_brokers();
     health_.set_longest_log(self_.address.broker, longest_in_budget());
-    const std::pair defaults(config_.retention_ms, config_.retention_bytes);
     const auto is_over_budget = [this](const auto& broker) {
       return health_.longest_log(broker.first).has_value();
     };
-    if (std::exchange(defaults_, defaults) != defaults ||
-        std::ranges::any_of(catalog_.brokers(), is_over_budget))
-      enforcing_.include_all();
+    if (std::ranges::any_of(catalog_.brokers(), is_over_budget)) enforcing_.include_all();
     if (turn_.now >= budget_shown_until_)
       metrics_.counters[counter_name("budget_deletions_recent")] = 0;
   }

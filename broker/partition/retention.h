@@ -113,7 +113,7 @@ class Retention {
   EventReporter& reporter_;
   ReplicaSweep enforcing_{replicas_};
   Sweep<Uid> limiting_;
-  std::pair<int64_t, int64_t> defaults_;  ///< the broker's retention settings at the last look
+  std::pair<wire::Lifetimes, bool> defaults_;  ///< at the last tick, and whether they were known
   Time next_look_;                        ///< at the disk budget
   Index segments_limited_at_;             ///< Catalog::shared_version() then
   bool is_near_budget_ = false;

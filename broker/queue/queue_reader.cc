@@ -193,7 +193,8 @@ void QueueReader::update_limits() {
   const uint64_t budget = context_.config.max_fetch_bytes / kFetchBytesPerWindowRecord;
   DeliveryWindow::Limits limits{std::min(kMaxWindowRecords, kMaxPartitionRecords / queues_),
                                 kMaxPartitionRanges / queues_, kMaxPartitionDeadRanges / queues_,
-                                demand_, retention_ms_.value_or(context_.config.retention_ms)};
+                                demand_,
+                                retention_ms_.value_or(context_.config.lifetimes.retention_ms)};
   if (context_.window_records >= budget / 2) {
     // The second half is for the windows below their even share.
     const uint64_t share =

@@ -20,9 +20,9 @@ RetentionCheck RetentionCheck::of(const TopicId& topic, const SettingMap& settin
   const auto& restored = tables.restored.at(StateTables::restored_row_of(topic)).topics;
   const bool is_paused =
       restored.contains(topic) && restored.at(topic).expiry_paused_until_ms > now_ms;
-  return {is_paused ? -1 : retention_of(all, kRetentionMs).value_or(config.retention_ms),
-          retention_of(all, kRetentionBytes).value_or(config.retention_bytes), policy.segment_ms,
-          policy.compacts,
+  return {is_paused ? -1 : retention_of(all, kRetentionMs).value_or(config.lifetimes.retention_ms),
+          retention_of(all, kRetentionBytes).value_or(config.lifetimes.retention_bytes),
+          policy.segment_ms, policy.compacts,
           restored.contains(topic) ||
               std::ranges::any_of(tables.subscriptions,
                                   [&](const auto& queue) { return queue.second.contains(topic); })};

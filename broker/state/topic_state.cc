@@ -18,8 +18,8 @@ using PointState = store::TopicPoint::State;
 SettingMap deleting_configs(const CatalogTopic& topic, const Catalog& catalog,
                             const BrokerConfig& config) {
   SettingMap configs{{kCleanupPolicy, "delete"},
-                     {kRetentionMs, std::to_string(config.retention_ms)},
-                     {kRetentionBytes, std::to_string(config.retention_bytes)},
+                     {kRetentionMs, std::to_string(config.lifetimes.retention_ms)},
+                     {kRetentionBytes, std::to_string(config.lifetimes.retention_bytes)},
                      {kDeleteRetentionMs, std::to_string(CleanupPolicy().delete_retention_ms)},
                      {kMinCompactionLagMs, std::to_string(CleanupPolicy().min_lag_ms)}};
   for (const auto& [name, value] : catalog.settings_of(topic, config.id)) {

@@ -44,6 +44,7 @@ void PeerHealth::observe(const wire::PeerMessage& message) {
   lacking_elsewhere_[message.from] = message.lacking;
   hear_of_space(message.from, message.full, message.crowded);
   longest_logs_[message.from] = message.longest_log;
+  lifetimes_[message.from] = message.lifetimes;
   if (message.space) {
     set_space(message.from, *message.space);
   } else {
@@ -125,6 +126,11 @@ std::optional<wire::Software> PeerHealth::running_software(BrokerId broker) cons
   const auto reported = software_elsewhere_.find(broker);
   if (reported == software_elsewhere_.end() || !replicas_.alive(broker)) return std::nullopt;
   return reported->second;
+}
+
+std::optional<wire::LifetimeReport> PeerHealth::lifetimes(BrokerId broker) const {
+  const auto found = lifetimes_.find(broker);
+  return found == lifetimes_.end() ? std::nullopt : found->second;
 }
 
 wire::MetadataAnswer::Replica PeerHealth::describe(const wire::CatalogReplica& replica,

@@ -10,7 +10,7 @@
 namespace strandlog::broker {
 
 /// Only `ms` and `bytes`, from a topic's effective settings.
-ExpiryRule configured_retention(const SettingMap& settings, const BrokerConfig& config);
+ExpiryRule configured_retention(const SettingMap& settings, const wire::Lifetimes& defaults);
 
 /// Makes the gate follow the catalog. The arguments must outlive its last use.
 void follow_topic_expiry(TrimGate& gate, const Catalog& catalog, const BrokerConfig& config,

@@ -17,6 +17,7 @@ strandlog_test(broker_test
     cluster/group_changes_test.cc
     cluster/leader_transfers_test.cc
     common/broker_settings_test.cc
+    catalog/lifetimes_test.cc
     common/cluster_clock_test.cc
     common/conditions_test.cc
     common/coroutines_test.cc

@@ -60,6 +60,7 @@ class BrokerOne : public testing::Test {
       peers_.judge(hello, cluster_, why);
     }
     follow_topic_expiry(replicas_.trim_gate(), catalog_, config_, turn_, broker_state_);
+    broker_state_.is_registered = true;
     spec_ = make(kShared, {1, 2, 3});
     turn_.clock.update({}, 0, 0);  // confirmed; tests set wall_ms themselves
   }

@@ -1,12 +1,14 @@
 #!/usr/bin/python3
 """No single input deletes records: not a typed number, a broker's file, a clock or an unread copy."""
 
+import json
 import subprocess
 
 import cases
 import cluster as c
 import pytest
 import web
+from daemons import Daemons
 
 SETTINGS = {"http.anonymous.writes": "true", "retention.check.interval": "100ms"}
 
@@ -68,6 +70,35 @@ def test_queue_delete_needs_yes_for_a_loss(k):
     assert "3 unfinished jobs" in text(k, "queue", "delete", "busy", code=2)
     k.on_cluster("queue", "delete", "busy", "--yes")
     k.on_cluster("queue", "delete", "busy", code=3)
+
+
+def retention_on(k, broker):
+    done = k.run("-s", k.server(broker), "topic", "describe", "t", "-o", "json")
+    return next(one["value"] for one in json.loads(done.stdout)["effective_settings"] if one["name"] == "retention.ms")
+
+
+def test_a_file_changes_the_retention_only_if_all_files_agree():
+    with Daemons(3) as k:
+
+        def start(broker, *settings):
+            if broker in k.processes:
+                k.stop(broker)
+            k.start(broker, "--retention.check.interval=100ms", *settings)
+
+        for broker in (1, 2, 3):
+            start(broker, "--retention.ms=-1")
+        k.initialize()
+        filled(k, "t", 60, "-p", "6")
+        start(2, "--retention.ms=0")
+        start(3)
+        c.wait_for("health names it", lambda: "broker 2 sets retention.ms to 0" in text(k, "health", code=None))
+        k.on_cluster("partition", "transfer-leader", "t/0", "--to", "2")
+        assert [retention_on(k, broker) for broker in (1, 2, 3)] == ["-1"] * 3
+        start(1, "--retention.ms=0")
+        assert len(values(k, "t")) == 60
+        start(3, "--retention.ms=0")
+        k.wait_healthy()
+        c.wait_for("the records expire", lambda: not k.on_cluster("cat", "t", code=None).stdout)
 
 
 if __name__ == "__main__":

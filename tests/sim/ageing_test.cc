@@ -75,7 +75,7 @@ TEST(Ageing, ATrickleExpiresOnDefaultSettings) {
 
 std::vector<std::string> a_topic_with_offsets_is_deleted() {
   broker::BrokerConfig config = Story::small_files();
-  config.delete_grace_ms = 60'000;
+  config.own_lifetimes.values.deleted_topic_ms = 60'000;
   Story story(3, config);
   client::AdminCore admin = story.cluster.admin();
   const auto stored_offsets = [&] {

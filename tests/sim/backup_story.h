@@ -12,7 +12,8 @@ inline SimCluster::Options with_backups(int64_t interval_ms, int64_t retention_m
   options.config.retention_check_ms = 500;
   options.config.cleaner = {
       .backoff_ms = 200, .memory_bytes = 512, .part_bytes = 150, .step_bytes = 2000};
-  options.config.archive = {BackupChecker::kUrl, interval_ms, retention_ms, 0, 8u << 10};
+  options.config.archive = {BackupChecker::kUrl, interval_ms, 0, 8u << 10};
+  options.config.own_lifetimes.values.restore_point_ms = retention_ms;
   options.bucket = std::make_shared<SimBucket>();
   return options;
 }

@@ -49,7 +49,7 @@ TEST(Backup, CommitsWaitForARestorePoint) {
 
 std::vector<std::string> old_objects_expire(bool has_conditions) {
   SimCluster::Options options = with_backups(kNoBackupDueMs, 5000);
-  options.config.retention_bytes = 40'000;
+  options.config.own_lifetimes.values.retention_bytes = 40'000;
   options.bucket->ignores_conditions = !has_conditions;
   BackupStory story(options);
   story.send(0, 20);
@@ -78,7 +78,7 @@ std::vector<std::string> a_clone_with_a_short_retention(bool claims_first) {
   BackupStory story(options);
   story.send(0, 30);
   story.checker.create_point();
-  options.config.archive.interval_ms = options.config.archive.retention_ms = 1000;
+  options.config.archive.interval_ms = options.config.own_lifetimes.values.restore_point_ms = 1000;
   SimCluster clone(2, options);
   for (size_t broker = 1; broker <= 3; ++broker)
     clone.broker(broker).restore(story.cluster.broker(broker).backup());
@@ -111,7 +111,7 @@ TEST(Backup, ACloneThatClaimsFirstExpiresNothingEarly) {
 TEST(Backup, ADeadBucketStopsNoProducerAndItsGapIsReported) {
   tell([] {
     SimCluster::Options options = with_backups(5000, kNoBackupDueMs);
-    options.config.retention_bytes = 40'000;
+    options.config.own_lifetimes.values.retention_bytes = 40'000;
     BackupStory story(options);
     story.send(0, 20);
     story.checker.create_point();
@@ -125,7 +125,7 @@ TEST(Backup, ADeadBucketStopsNoProducerAndItsGapIsReported) {
 
 TEST(Backup, AGapSmallerThanAnObjectIsReportedToo) {
   SimCluster::Options options = with_backups(2000, kNoBackupDueMs);
-  options.config.retention_ms = 5000;
+  options.config.own_lifetimes.values.retention_ms = 5000;
   BackupStory story(options);
   for (const bool is_down : {false, true}) {
     story.bucket.is_down = is_down;

@@ -28,7 +28,7 @@ void SimCluster::delete_topic(const std::string& name) {
   expect_deleted_replicas_kept();
   // The ID is random, so about half of the topics that are kept come back. Their fate is looked up
   // at the end, because a late request may delete them again.
-  if (topic.id.back() % 2 == 0 && broker(1).config().delete_grace_ms > 0) {
+  if (topic.id.back() % 2 == 0 && broker(1).config().own_lifetimes.values.deleted_topic_ms > 0) {
     history_.undeleted.insert(history_.incarnations.now(name));
     const auto undeleted = admin().undelete_topic(name, topic.id);
     return note("undelete " + name + ": " + (undeleted.ok() ? "done" : undeleted.error().text));

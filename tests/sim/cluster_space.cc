@@ -55,10 +55,13 @@ void SimCluster::expect_explained_deletions(std::map<GroupId, Offset> explained)
   for (const auto& broker : brokers_) {
     const broker::BrokerConfig& config = broker->config();
     const int64_t oldest_ms = schedule_.now().us / 1000 + kMaxClockErrorMs;
-    if (!broker->is_up() || (config.retention_ms >= 0 && config.retention_ms < oldest_ms)) continue;
+    if (!broker->is_up() || (config.own_lifetimes.values.retention_ms >= 0 &&
+                             config.own_lifetimes.values.retention_ms < oldest_ms))
+      continue;
     for (const auto& [uid, log] : broker->store().replicas()) {
       const bool keeps_enough =
-          config.retention_bytes >= 0 && log.bytes >= static_cast<uint64_t>(config.retention_bytes);
+          config.own_lifetimes.values.retention_bytes >= 0 &&
+          log.bytes >= static_cast<uint64_t>(config.own_lifetimes.values.retention_bytes);
       if (!is_watched(log.spec, log.life) ||
           log.start.first_readable() <= explained[log.spec.group] || keeps_enough)
         continue;

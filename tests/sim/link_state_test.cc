@@ -32,7 +32,7 @@ broker::SettingMap own_configs(SimCluster& cluster, const std::string& topic) {
 
 TEST(LinkState, ADrillThereAndBackLeavesTheConfigsAsTheyWere) {
   SmallLink story({}, {}, [](broker::BrokerConfig& config, bool is_east) {
-    config.retention_ms = is_east ? 900'000'000 : 800'000'000;
+    config.own_lifetimes.values.retention_ms = is_east ? 900'000'000 : 800'000'000;
   });
   const broker::SettingMap original = own_configs(story.east, "keyed");
   broker::SettingMap copied = original;
@@ -56,7 +56,7 @@ TEST(LinkState, ADrillThereAndBackLeavesTheConfigsAsTheyWere) {
 TEST(LinkState, UnreadRecordsOutliveASizeLimitUntilTheyAreReadOrTheTimeHasPassed) {
   for (const bool is_read : {true, false}) {
     SmallLink story({}, {}, [](broker::BrokerConfig& config, bool is_east) {
-      config.links.unread_retention_ms = 200'000;
+      config.own_lifetimes.values.unread_ms = 200'000;
       if (is_east) config.store.segment_bytes = 4u << 20;  // as Kafka's, far above the limit
     });
     story.script.rewrite<kafka::DescribeConfigsRequest>([](const auto&, auto& response) {

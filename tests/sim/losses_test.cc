@@ -115,7 +115,7 @@ TEST(Losses, AreListedBeforeTheLeaderHasNoticedThem) { tell(a_recovery_follows_t
 // A forced recovery adds a million terms, which no clock makes up for.
 Violations a_name_changes_hands(int64_t grace_ms) {
   broker::BrokerConfig config = Story::small_files();
-  config.delete_grace_ms = grace_ms;
+  config.own_lifetimes.values.deleted_topic_ms = grace_ms;
   config.catalog_entries = 6;
   Story story(3, config);
   const auto then_look = [&](bool is_done) {

@@ -106,15 +106,16 @@ void draw_late_knobs(uint64_t seed, Plan& plan) {
     config.worker_threads = 2;
     config.min_job_cost = jobs.pick<uint64_t>({1, 400});
   }
-  config.delete_grace_ms = Dice(seed * 0x9e3779b97f4a7c15u + 7).pick<int64_t>({0, 0, 2'000});
+  config.own_lifetimes.values.deleted_topic_ms =
+      Dice(seed * 0x9e3779b97f4a7c15u + 7).pick<int64_t>({0, 0, 2'000});
   if (Dice groups(seed * 0x9e3779b97f4a7c15u + 8); groups.percent(25)) {
     plan.members = std::min<size_t>(plan.clients, 1 + groups.below(4));
   }
   if (!dice.percent(30)) return;
   if (dice.percent(50)) {
-    config.retention_bytes = dice.pick<int64_t>({16 << 10, 256 << 10});
+    config.own_lifetimes.values.retention_bytes = dice.pick<int64_t>({16 << 10, 256 << 10});
   } else {
-    config.retention_ms = dice.pick<int64_t>({2'000, 20'000});
+    config.own_lifetimes.values.retention_ms = dice.pick<int64_t>({2'000, 20'000});
     plan.claimed_age_ms = 3'600'000;
   }
   config.retention_check_ms = dice.pick<int64_t>({100, 1'000});
@@ -296,10 +297,10 @@ Plan draw_plan(uint64_t seed) {
   plan.has_queue = Dice(seed ^ 0x9e0e).percent(20);
   if (plan.has_queue && !plan.has_bank) plan.config.cleaner.backoff_ms = 2000;
   if (Dice backups(seed ^ 0xbac0); backups.percent(plan.has_bank ? 30 : 8)) {
-    plan.config.archive = {.url = BackupChecker::kUrl,
-                           .interval_ms = backups.pick<int64_t>({20'000, 60'000}),
-                           .retention_ms = backups.pick<int64_t>({30'000, 3'600'000}),
-                           .object_bytes = backups.pick<uint64_t>({8u << 10, 1u << 20})};
+    plan.config.archive.url = BackupChecker::kUrl;
+    plan.config.archive.interval_ms = backups.pick<int64_t>({20'000, 60'000});
+    plan.config.own_lifetimes.values.restore_point_ms = backups.pick<int64_t>({30'000, 3'600'000});
+    plan.config.archive.object_bytes = backups.pick<uint64_t>({8u << 10, 1u << 20});
     plan.is_tiered = backups.percent(65);
     plan.config.archive.cache_bytes = backups.pick<uint64_t>({256u << 10, 128u << 20});
   }

@@ -32,11 +32,12 @@ std::string knobs_of(const broker::BrokerConfig& config) {
   add("tail-cache", config.store.tail_cache_bytes);
   add("round", config.store.round_bytes);
   add("window", config.replication_window_bytes);
-  if (config.retention_bytes >= 0) add("retention", static_cast<uint64_t>(config.retention_bytes));
+  if (config.own_lifetimes.values.retention_bytes >= 0)
+    add("retention", static_cast<uint64_t>(config.own_lifetimes.values.retention_bytes));
   if (config.balance.is_enabled)
     add("balance-delay-ms", static_cast<uint64_t>(config.balance.delay_ms));
   add("replace-after-ms", static_cast<uint64_t>(config.replace_after_ms));
-  add("retention-ms", static_cast<uint64_t>(config.retention_ms));
+  add("retention-ms", static_cast<uint64_t>(config.own_lifetimes.values.retention_ms));
   add("append", config.replication_append_bytes);
   add("settled", config.settled_append_bytes);
   add("uncommitted", config.uncommitted_bytes_group);
@@ -160,8 +161,8 @@ class Life {
     schedule_look();
     // Whose wall clock jumps takes records early or late.
     const int64_t astray_ms = options_of(plan_).clocks_drift ? kMostAstrayMs : 0;
-    const int64_t youngest_ms = plan_.config.retention_ms - astray_ms;
-    if (youngest_ms > 0 && plan_.config.retention_bytes < 0) {
+    const int64_t youngest_ms = plan_.config.own_lifetimes.values.retention_ms - astray_ms;
+    if (youngest_ms > 0 && plan_.config.own_lifetimes.values.retention_bytes < 0) {
       cluster_.history().youngest_to_go_ms = youngest_ms;
       schedule_look_at_starts();
     }

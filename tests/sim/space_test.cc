@@ -131,7 +131,7 @@ TEST(Space, TrimmedSegmentsAreDeleted) {
   tell(
       [] {
         broker::BrokerConfig config = Story::small_files();
-        config.retention_bytes = 50'000;
+        config.own_lifetimes.values.retention_bytes = 50'000;
         config.retention_check_ms = 100;
         Story story(3, config);
         story.send(0, 300);

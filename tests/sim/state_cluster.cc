@@ -28,9 +28,10 @@ SimCluster::Options StateCluster::options(size_t brokers, std::shared_ptr<SimBuc
   options.config.store.journal_file_bytes = 256u << 10;
   options.config.store.segment_bytes = 16u << 10;
   options.config.retention_check_ms = 500;
-  options.config.delete_grace_ms = kDayMs;
+  options.config.own_lifetimes.values.deleted_topic_ms = kDayMs;
   options.config.security.mode = broker::SecurityMode::kPrepare;
-  options.config.archive = {kUrl, kDayMs, kDayMs, 0, 8u << 10};
+  options.config.archive = {kUrl, kDayMs, 0, 8u << 10};
+  options.config.own_lifetimes.values.restore_point_ms = kDayMs;
   options.bucket = std::move(bucket);
   return options;
 }

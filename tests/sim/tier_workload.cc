@@ -21,7 +21,7 @@ TierWorkload::TierWorkload(SimCluster& cluster, SimBucket& bucket, uint64_t seed
   }
   operator_.start([this](ClientProcess&) { operate(); });
   repeat(kTierCheckUs, &TierWorkload::check);
-  if (cluster.broker(1).config().retention_bytes >= 0)
+  if (cluster.broker(1).config().own_lifetimes.values.retention_bytes >= 0)
     repeat(kNoteSizesUs, &TierWorkload::note_sizes);
 }
 
@@ -63,7 +63,7 @@ void TierWorkload::note_sizes() {
     if (!broker->is_up()) continue;
     for (const auto& [uid, log] : broker->store().replicas()) {
       if (std::cmp_less(std::max(log.bytes, log.start.remote_bytes()),
-                        broker->config().retention_bytes))
+                        broker->config().own_lifetimes.values.retention_bytes))
         continue;
       Offset& start = explained_starts_[log.spec.group];
       start = std::max(start, log.start.first_readable());

@@ -100,7 +100,7 @@ TEST(Timers, FlushesBelowDiskStallCauseNoElection) {
 
 TEST(Timers, RestoredRecordsGetTheTimeThatTheySpentInTheArchive) {
   SimCluster::Options options = with_backups(kNoBackupDueMs, kNoBackupDueMs);
-  options.config.retention_ms = 10'000;
+  options.config.own_lifetimes.values.retention_ms = 10'000;
   BackupStory story(options);
   story.send(0, 1);
   story.checker.create_point();

@@ -8,7 +8,7 @@ namespace {
 
 std::vector<std::string> topic_is_undeleted(uint64_t catalog_entries) {
   broker::BrokerConfig config = Story::small_files();
-  config.delete_grace_ms = 600'000;
+  config.own_lifetimes.values.deleted_topic_ms = 600'000;
   config.catalog_entries = catalog_entries;
   Story story(3, config);
   story.wait_ms(3000);

@@ -463,6 +463,7 @@ std::vector<PeerMessage> sample_peer_messages() {
   full.request_for = {3};
   full.to_broker = {4};
   full.disk = DiskReport{1200, true, kBig};
+  full.lifetimes = LifetimeReport{{1, -1, 3, 4, 5, 6, 7}, 9};
   full.outlived = {uuid<StoreId>(5), uuid<StoreId>(6)};
   full.survivors = {{{uuid<TopicId>(1), 2}, 3, {4}, {5}, {6}}};
   full.commits = CommitList{7, 6, {{Uid{8}, Term{9}, Index{10}}}};
@@ -551,6 +552,7 @@ std::vector<catalog::Command> sample_commands() {
           catalog::BarReplica{{uuid<TopicId>(1), 2}, 3, {4}, {kBig}},
           catalog::InviteBroker{{1}, uuid<StoreId>(2)},
           catalog::SetBrokerCount{kBig},
+          catalog::ReportLifetimes{{1}, {{1, -1, 3, 4, 5, 6, 7}, 9}},
           catalog::CreateTopic{
               .topic = {}, .name = "t", .settings = {}, .partitions = {}, .wanted_replicas = 3},
           catalog::SnapshotPart{1, 2, {"", std::string("a\0b", 3), "row"}}};
@@ -574,6 +576,7 @@ std::vector<catalog::Row> sample_catalog_rows() {
   partition.written_off = {{33}, {kBig}};
   partition.barred = {34};
   catalog::TableHead repairs;
+  repairs.lifetimes = Lifetimes{1, -1, 3, 4, 5, 6, 7};
   repairs.are_repairs_paused = true;
   repairs.broker_count = 3;
   repairs.removals = {{{4}, uuid<StoreId>(5), true, false}, {{6}, {}, false, true}};
@@ -589,7 +592,8 @@ std::vector<catalog::Row> sample_catalog_rows() {
                              kBig},
           catalog::BrokerRow{},
           catalog::BrokerRow{address(1), {2}, Wanted::kDraining, 3},
-          catalog::BrokerRow{address(1), {2}, Wanted::kActive, 3, {}, uuid<StoreId>(4)},
+          catalog::BrokerRow{
+              address(1), {2}, Wanted::kActive, 3, {}, uuid<StoreId>(4), LifetimeReport{}},
           repairs,
           catalog::TopicRow{},
           catalog::TopicRow{uuid<TopicId>(1), "orders", settings(), 7, -8},

@@ -300,7 +300,7 @@ TEST_P(UnknownReplica, DestroyedByATombstoneAlone) {
 
 // A deletion may be a mistake.
 TEST_F(ControlPlaneTest, KeepsWhatADeletedTopicHadForAWhile) {
-  config_.delete_grace_ms = 5'000;
+  config_.lifetimes.deleted_topic_ms = 5'000;
   const Uid full{50}, empty{60};
   CatalogState state;
   for (uint64_t n : {1, 2, 3})

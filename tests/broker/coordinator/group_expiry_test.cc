@@ -8,7 +8,7 @@ class GroupExpiryTest : public GroupsTester {
  protected:
   static constexpr int64_t kKeptMs = 1'000;
 
-  GroupExpiryTest() { config_.offsets_retention_ms = kKeptMs; }
+  GroupExpiryTest() { config_.lifetimes.offsets_ms = kKeptMs; }
   /// By the clock on the wall, which the log goes by.
   void grow_older_ms(int64_t ms) {
     turn_.wall_ms += ms;
