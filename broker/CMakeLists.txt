@@ -72,6 +72,7 @@ strandlog_library(broker
     cluster/catalog_news.cc
     cluster/catalog_server.cc
     cluster/copy_guard.cc
+    cluster/expiry_clock_keeper.cc
     cluster/floor_gate.cc
     cluster/founding.cc
     cluster/group_changes.cc
@@ -87,6 +88,7 @@ strandlog_library(broker
     common/conditions.cc
     common/event_reporter.cc
     common/events.cc
+    common/expiry_clock.cc
     common/internal_client.cc
     common/batch_scan.cc
     common/lifetimes.cc

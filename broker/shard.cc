@@ -112,7 +112,7 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
 void Shard::run_once() {
   turn_.now = clock_.now();  // read once: time stands still inside a turn
   turn_.own_wall_ms = clock_.wall_ms();
-  update_cluster_time(turn_, catalog_, self_.address.broker);
+  update_cluster_time(turn_, catalog_, config_);
   if (is_sealing_) return seal();
   receive();
   finish_disk();
@@ -282,6 +282,8 @@ void Shard::send() {
   announcement.leaderships_lost = replicas_.leaderships_lost();
   announcement.founding = broker_state_.founding;
   announcement.clocks = turn_.clock.reading();
+  if (const auto& expiry = turn_.expiry_clock.state())
+    announcement.clocks.expiry_ms = expiry->time_ms;
   if (broker_state_.founding == wire::FoundingState::kFounded)
     announcement.document = &*cluster_->founding.document();
   announcement.waits = waits;
@@ -379,6 +381,7 @@ void Shard::begin_stop() {
   if (stop_deadline_) return;
   stop_deadline_ = clock_.now().plus_ms(kStopPatienceMs);
   broker_state_.is_stopping = true;
+  cluster_->expiry.save();
   health_.links().begin_stop();
   peers_.speak_now();
   LOG(kInfo, "stopping: transferring leaderships");

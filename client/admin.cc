@@ -284,6 +284,10 @@ Result<void> Admin::invite_broker(int32_t broker) {
   if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).invite_broker(broker);
 }
+Result<void> Admin::accept_time(const std::string& address) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).accept_time(address);
+}
 Result<void> Admin::set_broker_count(uint32_t count) {
   if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).set_broker_count(count);

@@ -5,6 +5,7 @@ strandlog_library(tools
     cli/admin/cluster.cc
     cli/admin/cluster_config.cc
     cli/admin/cluster_info.cc
+    cli/admin/expiry_wait.cc
     cli/admin/compact.cc
     cli/admin/connection.cc
     cli/admin/debug_bundle.cc

@@ -159,6 +159,7 @@ struct ChangeDeletion {
   Index deletion = {};  ///< of the kDelete that the other steps refer to
   /// From feature level 18: above all leader epochs that the name has had. 0 for kPurge.
   uint64_t next_epoch_base = 0;
+  int64_t deleted_ms = 0;  ///< from feature level 24, for kDelete
   bool operator==(const ChangeDeletion&) const = default;
 };
 
@@ -279,6 +280,7 @@ struct TopicRow {
   uint64_t epoch_base = 0;
   uint32_t wanted_replicas = 0;
   std::vector<FormerSubscription> former = {};
+  int64_t deleted_ms = 0;
   bool operator==(const TopicRow&) const = default;
 };
 struct PartitionRow {

@@ -317,6 +317,11 @@ struct RepairRequest {
   bool operator==(const RepairRequest&) const = default;
 };
 
+/// Makes the expiry clock of the asked broker believe the cluster's time. It gets a DoneAnswer.
+struct AcceptTimeRequest {
+  bool operator==(const AcceptTimeRequest&) const = default;
+};
+
 /// From a leader to the controller's balancer. Only a broker may send it.
 struct ReportSizesRequest {
   struct Item {
@@ -328,18 +333,20 @@ struct ReportSizesRequest {
   bool operator==(const ReportSizesRequest&) const = default;
 };
 
-using RequestVariant = std::variant<
-    MetadataRequest, ProduceRequest, FetchRequest, ListOffsetsRequest, CreateTopicRequest,
-    DeleteTopicRequest, DescribePartitionsRequest, StatusRequest, FoundRequest, AlterTopicRequest,
-    TrimRequest, WantBrokerRequest, MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest,
-    WriteOffRequest, ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
-    DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
-    SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest, AlterAccessRequest,
-    DescribeAccessRequest, CompactRequest, TransactionRequest, WriteMarkersRequest,
-    DescribeTransactionsRequest, ChangeConfigs, UndeleteTopicRequest, CountRecordsRequest,
-    QueueFetchRequest, QueueOffsetsRequest, QueueHeartbeatRequest, AlterQueueRequest,
-    DescribeQueuesRequest, BackupRequest, BackupStepRequest, LinkRequest, LinkStepRequest,
-    RestoreState, RepairRequest, DescribeSettingsRequest, ListConnectionsRequest>;
+using RequestVariant =
+    std::variant<MetadataRequest, ProduceRequest, FetchRequest, ListOffsetsRequest,
+                 CreateTopicRequest, DeleteTopicRequest, DescribePartitionsRequest, StatusRequest,
+                 FoundRequest, AlterTopicRequest, TrimRequest, WantBrokerRequest,
+                 MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest, WriteOffRequest,
+                 ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
+                 DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
+                 SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest,
+                 AlterAccessRequest, DescribeAccessRequest, CompactRequest, TransactionRequest,
+                 WriteMarkersRequest, DescribeTransactionsRequest, ChangeConfigs,
+                 UndeleteTopicRequest, CountRecordsRequest, QueueFetchRequest, QueueOffsetsRequest,
+                 QueueHeartbeatRequest, AlterQueueRequest, DescribeQueuesRequest, BackupRequest,
+                 BackupStepRequest, LinkRequest, LinkStepRequest, RestoreState, RepairRequest,
+                 DescribeSettingsRequest, ListConnectionsRequest, AcceptTimeRequest>;
 using RequestBody = LargeVariant<RequestVariant>;
 
 struct Request {

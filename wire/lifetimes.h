@@ -16,6 +16,7 @@ struct Lifetimes {
   int64_t deleted_topic_ms = 0;  ///< the setting's default is 10 minutes
   int64_t restore_point_ms = 14 * kDayMs;
   int64_t unread_ms = kDayMs;  ///< see UnreadHold
+  int64_t clock_wait_ms = 3'600'000;  ///< see ExpiryClock
   bool operator==(const Lifetimes&) const = default;
 };
 

@@ -124,6 +124,7 @@ struct DamagedEntries {
 struct WallClocks {
   int64_t own_ms = 0;        ///< the sender's clock
   int64_t confirmed_ms = 0;  ///< the cluster's time, if the sender has confirmed it
+  int64_t expiry_ms = 0;     ///< the sender's expiry clock
   bool operator==(const WallClocks&) const = default;
 };
 

@@ -177,6 +177,7 @@ class AccessRules {
   }
   Result<void> check(const wire::FoundRequest&) { return on_cluster(Operation::kAlter); }
   Result<void> check(const wire::RepairRequest&) { return on_cluster(Operation::kAlter); }
+  Result<void> check(const wire::AcceptTimeRequest&) { return on_cluster(Operation::kAlter); }
   Result<void> check(const wire::WantBrokerRequest&) { return on_cluster(Operation::kAlter); }
   Result<void> check(const wire::MoveReplicaRequest&) { return on_cluster(Operation::kAlter); }
   Result<void> check(const wire::CancelMoveRequest&) { return on_cluster(Operation::kAlter); }

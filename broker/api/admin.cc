@@ -274,7 +274,8 @@ wire::DescribePartitionsAnswer::Item Admin::describe(const wire::TopicPartition&
     item.holds.push_back({hold.name, std::max(hold.from, item.start)});
   // The catalog has this one, because it must outlive the leader.
   if (const CatalogTopic* topic = catalog_.topic(where.topic);
-      topic && (is_being_restored(*topic) || is_expiry_paused(catalog_, topic->id, turn_.wall_ms)))
+      topic &&
+      (is_being_restored(*topic) || is_expiry_paused(catalog_, topic->id, turn_.expiry_ms())))
     item.holds.push_back({"restore", item.start});
   if (const UnreadHold* hold = unread_hold(catalog_, where.topic);
       hold && hold->ends.contains(where.partition))

@@ -158,6 +158,7 @@ struct ChangeTexts {
       return {"set the broker count to " + std::to_string(request.number)};
     return {request.action == Action::kPause ? "pause repairs" : "resume repairs"};
   }
+  Texts operator()(const wire::AcceptTimeRequest&) const { return {"accept the time for expiry"}; }
   Texts operator()(const wire::BalanceRequest& request) const {
     using Action = wire::BalanceRequest::Action;
     if (request.action == Action::kDescribe) return {};

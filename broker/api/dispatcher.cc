@@ -328,6 +328,10 @@ void Dispatcher::route(const Call& call, const wire::RepairRequest& request) {
   cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 
+void Dispatcher::route(const Call& call, const wire::AcceptTimeRequest& request) {
+  cluster_.expiry.handle(call.to, request);
+}
+
 void Dispatcher::route(const Call& call, const wire::BalanceRequest& request) {
   cluster_.control.balance(call.to, request, call.deadline_ms);
 }

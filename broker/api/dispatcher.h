@@ -91,6 +91,7 @@ class Dispatcher {
   void route(const Call& call, const wire::ReassignRequest& request);
   void route(const Call& call, const wire::BalanceRequest& request);
   void route(const Call& call, const wire::RepairRequest& request);
+  void route(const Call& call, const wire::AcceptTimeRequest& request);
   void route(const Call& call, const wire::ReportSizesRequest& request);
   void route(const Call& call, const wire::WriteOffRequest& request);
   void route(const Call& call, const wire::TransferLeaderRequest& request);

@@ -33,7 +33,8 @@ const char* explain_refusal(Refusal refusal) {
 PeerListener::PeerListener(const ShardContext& context, Authenticator& authenticator,
                            PeerGate& gate, ClusterServices& cluster, AppendQueue& appends,
                            RepairServices& repair, Forwarder& forwarder)
-    : self_(context.self),
+    : config_(context.config),
+      self_(context.self),
       turn_(context.turn),
       replicas_(context.replicas),
       peers_(context.peers),
@@ -95,8 +96,9 @@ void PeerListener::on_member(const wire::PeerMessage& message) {
     copy_guard_.on_confirmed(message.from);
     health_.sessions().observe(message, turn_.now);
     turn_.clock.observe(message, turn_.now);
+    turn_.expiry_clock.observe(message, turn_.now);
     // A replica may be elected and append in this very turn.
-    if (!turn_.clock.is_confirmed()) update_cluster_time(turn_, catalog_, self_.address.broker);
+    if (!turn_.clock.is_confirmed()) update_cluster_time(turn_, catalog_, config_);
     if (!was_alive) health_.set_software(message.from, std::nullopt);
     if (const auto* report = gate_.introduction(message)) {
       health_.set_software(message.from, report->software);

@@ -34,6 +34,7 @@ class PeerListener {
   void take_catalog_entries(const wire::PeerMessage& message, const std::vector<Bytes>& frames,
                             size_t used);
 
+  const BrokerConfig& config_;
   const Self& self_;
   Turn& turn_;
   Replicas& replicas_;

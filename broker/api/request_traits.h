@@ -115,6 +115,9 @@ constexpr RequestTraits traits_of(const wire::ReassignRequest*) {
 constexpr RequestTraits traits_of(const wire::RepairRequest*) {
   return {"Repair", Needs::kCluster, Audit::kChanges, kAnyClient};
 }
+constexpr RequestTraits traits_of(const wire::AcceptTimeRequest*) {
+  return {"AcceptTime", Needs::kCluster, Audit::kChanges, kAnyClient};
+}
 constexpr RequestTraits traits_of(const wire::BalanceRequest*) {
   return {"Balance", Needs::kCluster, Audit::kChanges, kAnyClient};
 }

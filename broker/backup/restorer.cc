@@ -363,7 +363,7 @@ Async<> Restorer::open_topic(const store::TopicPoint& source, int64_t point_ms) 
     starts.items.push_back({{id, i}, source.partitions[i].deleted_below});
   AWAIT_TRY(context_.call(std::move(starts)));
   // The records have aged in the archive, and would otherwise expire before anyone can read them.
-  const int64_t now_ms = context_.turn.wall_ms;
+  const int64_t now_ms = context_.turn.append_ms();
   RestoredTopic restored = RestoredTopic::of(context_.catalog, id);
   restored.expiry_paused_until_ms =
       std::max(now_ms, source.expiry_paused_until_ms) + (now_ms - point_ms);

@@ -83,6 +83,7 @@ struct CatalogTopic {
   /// The cluster was too small for these when it created or restored the topic. 0: it has them.
   uint32_t wanted_replicas = 0;
   std::vector<wire::FormerSubscription> former = {};
+  int64_t deleted_ms = 0;  ///< of its `deletion`; 0 if that was below level 24
   bool operator==(const CatalogTopic&) const = default;
 };
 

@@ -14,8 +14,10 @@ void Catalog::apply_one(const wire::catalog::DeleteTopic& command) {
 
 void Catalog::apply_one(const wire::catalog::ChangeDeletion& command) {
   using Step = wire::catalog::ChangeDeletion::Step;
-  if (command.step == Step::kDelete && topics_.contains(command.topic))
+  if (command.step == Step::kDelete && topics_.contains(command.topic)) {
+    topics_.at(command.topic).deleted_ms = command.deleted_ms;
     hide_topic(command.topic, command.next_epoch_base);
+  }
   if (command.step == Step::kUndelete && subject_of(command))
     undelete_topic(command.topic, command.next_epoch_base);
   if (command.step == Step::kPurge && subject_of(command)) purge_topic(command.topic);
@@ -53,6 +55,7 @@ void Catalog::raise_epoch_base(CatalogTopic& topic, uint64_t planned) const {
 void Catalog::undelete_topic(const TopicId& id, uint64_t epoch_base) {
   CatalogTopic& topic = topics_.insert(deleted_topics_.extract(id)).position->second;
   topic.deletion = {};
+  topic.deleted_ms = 0;
   raise_epoch_base(topic, epoch_base);
   by_name_[topic.name] = id;
   changes_.topics.insert(id);

@@ -118,7 +118,8 @@ class Reader {
                                 row.deletion,
                                 row.epoch_base,
                                 row.wanted_replicas,
-                                std::move(row.former)};
+                                std::move(row.former),
+                                row.deleted_ms};
   }
   void operator()(wire::catalog::PartitionRow row) {
     CatalogPartition partition{row.group,
@@ -369,7 +370,7 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
       put(wire::catalog::TopicRow{id, topic->name, topic->settings,
                                   static_cast<uint32_t>(topic->partitions.size()),
                                   topic->created_ms, topic->deletion, topic->epoch_base,
-                                  topic->wanted_replicas, topic->former});
+                                  topic->wanted_replicas, topic->former, topic->deleted_ms});
     } else {
       batch.erase(topic_key(id));
     }

@@ -56,7 +56,7 @@ void ReplicaLifecycle::note_deletion(const CatalogTopic& topic) {
   if (topic.deletion == Index{}) {
     deleted_at_.erase(topic.id);
   } else if (Deletion& known = deleted_at_[topic.id]; known.entry != topic.deletion) {
-    known = {turn_.now, topic.deletion};
+    known = {turn_.now, topic.deletion, topic.deleted_ms};
   }
 }
 
@@ -245,8 +245,11 @@ bool ReplicaLifecycle::has_room_for_deleted() const {
 }
 
 bool ReplicaLifecycle::is_over(const Deletion& deleted) const {
+  const int64_t grace_ms = config_.lifetimes.deleted_topic_ms;
+  const bool has_expired = deleted.deleted_ms != 0 && turn_.clock.is_confirmed() &&
+                           turn_.expiry_ms() - deleted.deleted_ms >= grace_ms;
   return config_.are_lifetimes_known &&
-         turn_.now >= deleted.seen.plus_ms(config_.lifetimes.deleted_topic_ms);
+         (has_expired || turn_.now >= deleted.seen.plus_ms(grace_ms));
 }
 
 // Its creation or its move was given up before it ever voted or acknowledged; another replica took

@@ -47,7 +47,7 @@ class ReplicaLifecycle {
   bool has_waiting() const { return !waiting_.empty(); }
   /// Durable creations and deletions that the catalog does not know yet, up to a limit.
   std::vector<wire::ReplicaReport> open_reports() const;
-  /// This process has known for `delete.grace` that the topic is deleted.
+  /// The topic has been deleted for `delete.grace`.
   bool is_grace_over(const TopicId& topic) const {
     const auto deleted = deleted_at_.find(topic);
     return deleted != deleted_at_.end() && is_over(deleted->second);
@@ -58,6 +58,7 @@ class ReplicaLifecycle {
   struct Deletion {
     Time seen;
     Index entry = {};  ///< CatalogTopic::deletion
+    int64_t deleted_ms = 0;  ///< CatalogTopic::deleted_ms
   };
 
   void note_deletion(const CatalogTopic& topic);

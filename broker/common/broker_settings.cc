@@ -383,6 +383,14 @@ const std::vector<BrokerSetting>& broker_settings() {
         .help = "if this broker's clock differs from the other brokers' by more than this, it "
                 "reports the skew and uses their time"},
        at_startup<&BrokerConfig::max_clock_skew_ms>()},
+      {{.name = "clock.jump.wait",
+        .type = OptionType::kDuration,
+        .fallback = "1h",
+        .min = 0,
+        .max = 365 * kDayMs,
+        .help = "how long the brokers must run before expiry believes a jump of the clock, or a "
+                "downtime; 0: at once"},
+       lifetime<&wire::Lifetimes::clock_wait_ms>()},
       {{.name = "disk.stall",
         .type = OptionType::kDuration,
         .fallback = "1s",

@@ -213,6 +213,12 @@ inline constexpr StatusMetric kStatusMetrics[] = {
      "Time since the broker last read the provider's keys."},
     {"log_lines_dropped_total", "log_lines_dropped_total",
      "Log lines that were dropped because stderr was too slow."},
+    {"expiry_clock_behind_seconds", "expiry_clock_behind_seconds",
+     "How far the wall clock has jumped ahead of the time by which records expire."},
+    {"expiry_clock_ahead_seconds", "expiry_clock_ahead_seconds",
+     "How far the wall clock has jumped back from the time that new records get."},
+    {"expiry_clock_wait_seconds", "expiry_clock_wait_seconds",
+     "Running time until the broker believes that jump; 0 if there is none."},
     {"feature_level", "feature_level", "The cluster's feature level."},
 };
 

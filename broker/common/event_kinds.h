@@ -58,6 +58,11 @@ constexpr EventKind kClockSkew{"clock-skew", LogLevel::kWarn,
                                "this broker's clock differs from the other brokers' clocks"};
 constexpr EventKind kClockInSync{"clock-in-sync", LogLevel::kInfo,
                                  "this broker's clock agrees with the cluster's time again"};
+constexpr EventKind kExpiryWaits{
+    "expiry-waits", LogLevel::kWarn,
+    "the clock has jumped, or the broker was down: expiry believes it after clock.jump.wait"};
+constexpr EventKind kExpiryResumed{"expiry-resumed", LogLevel::kInfo,
+                                   "expiry follows the cluster's clock again"};
 
 // ---- its disk
 constexpr EventKind kReplicaFaulty{"replica-faulty", LogLevel::kError,

@@ -26,6 +26,7 @@ inline constexpr auto kLifetimeSettings = std::to_array<LifetimeSetting>({
     {"delete.grace", 16, &wire::Lifetimes::deleted_topic_ms},
     {"backup.retention", 32, &wire::Lifetimes::restore_point_ms},
     {"link.unread.retention", 64, &wire::Lifetimes::unread_ms},
+    {"clock.jump.wait", 128, &wire::Lifetimes::clock_wait_ms},
 });
 
 /// The limit that keeps more. A negative one keeps everything.

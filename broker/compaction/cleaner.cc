@@ -104,7 +104,7 @@ void Cleaner::skip_lost(Index first, Offset next) {
     if (next <= offset_) return note(lost_entry(first));
     const Offset begin = std::exchange(offset_, std::min(next, new_start_.offset));
     // The time is lost too. An earlier one could expire the records that share the part.
-    note(cover(begin, offset_, covered_ms_ != 0 ? covered_ms_ : input_.now_ms));
+    note(cover(begin, offset_, covered_ms_ != 0 ? covered_ms_ : input_.append_ms));
   }
   if (!error()) note(advance());
 }

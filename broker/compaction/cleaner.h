@@ -13,7 +13,8 @@ struct StepInput {
   store::LogStart start;
   store::SharedPrefix prefix;
   Index min_last;  ///< the new log start lies here or later; at most the pass's last entry
-  int64_t now_ms = 0;
+  int64_t now_ms = 0;          ///< Turn::expiry_ms()
+  int64_t append_ms = now_ms;  ///< Turn::append_ms()
 };
 
 /// A step replaces the first entries of the log, which may be data and parts. It builds new parts

@@ -36,7 +36,7 @@ std::unique_ptr<CompactionPass> CompactionPass::begin(const CompactionContext& c
                   .min_last = log.start.index,
                   .aborted = log.producers.transactions().aborted_in(log.start.offset, stable.end),
                   .rule = rule,
-                  .now_ms = context.turn.wall_ms,
+                  .now_ms = context.turn.expiry_ms(),
                   .config = context.config.cleaner,
                   .max_unpacked_bytes = context.config.max_unpacked_bytes,
                   .max_part_bytes = kMaxBatchBytes};
@@ -128,7 +128,8 @@ Result<CompactionPass::Next> CompactionPass::begin_step(const Replica& replica) 
   term_ = replica.group->term();
   paused_since_.reset();
   cleaner_ = std::make_shared<Cleaner>(
-      keys_, StepInput{log.start, log.prefix, min_last, context_.turn.wall_ms});
+      keys_, StepInput{log.start, log.prefix, min_last, context_.turn.expiry_ms(),
+                       context_.turn.append_ms()});
   return Next::kRead;
 }
 
@@ -138,7 +139,7 @@ Result<void> CompactionPass::check_plan(const Replica& replica) const {
   std::vector<Cleaner::Part> parts = cleaner_->planned();
   Index index = replica.stored->last;
   for (Cleaner::Part& part : parts) part.index = index = index.plus(kMaxIndexGap);
-  const store::SharedPrefix prefix = cleaner_->new_prefix(parts, context_.turn.wall_ms);
+  const store::SharedPrefix prefix = cleaner_->new_prefix(parts, context_.turn.append_ms());
   if (!prefix) return {};
   if (prefix->parts.size() > store::CompactedPrefix::kMaxParts ||
       prefix->encode().size() > kLargeBatchBytes)
@@ -179,7 +180,7 @@ Result<CompactionPass::Next> CompactionPass::finish_step(Replica& replica) {
   if (!replica.stored->knows_configuration_at(start.index)) return forgotten_configuration();
   TRY(context_.replicas.trim_gate().propose(
       replica, {TrimReason::kCompaction, cleaner_->old_start(), start,
-                cleaner_->new_prefix(written_, context_.turn.wall_ms), keys_->aged_to()}));
+                cleaner_->new_prefix(written_, context_.turn.append_ms()), keys_->aged_to()}));
   ++totals_.steps;
   totals_.removed_records += cleaner_->removed_records();
   totals_.undecodable_batches += cleaner_->undecodable_batches();

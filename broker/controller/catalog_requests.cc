@@ -264,9 +264,11 @@ void TopicRequests::remove(const ReplyTo& to, const std::string& name, Time dead
   if (!deletions_.contains(topic->id)) {
     const bool is_kept = config_.lifetimes.deleted_topic_ms > 0 || !config_.are_lifetimes_known;
     const uint64_t base = epoch_base_after(catalog_, leaders_, *topic);
-    auto proposed = is_kept ? writer_.propose(wire::catalog::ChangeDeletion{
-                                  .topic = topic->id, .next_epoch_base = base})
-                            : writer_.propose(wire::catalog::DeleteTopic{topic->id, base});
+    const int64_t deleted_ms = catalog_.feature_level() >= kLevelLifetimes ? turn_.append_ms() : 0;
+    auto proposed =
+        is_kept ? writer_.propose(wire::catalog::ChangeDeletion{
+                      .topic = topic->id, .next_epoch_base = base, .deleted_ms = deleted_ms})
+                : writer_.propose(wire::catalog::DeleteTopic{topic->id, base});
     if (!proposed.ok()) {
       to.fail(proposed.error().code, proposed.error().text);
       return;

@@ -17,6 +17,7 @@ ClusterServices::ClusterServices(const ShardContext& context)
                 context.locator, context.health),
       machine(context.config, context.self, context.turn, context.store, context.replicas,
               context.peers, context.health, context.metrics, context.reporter, policy),
+      expiry(context, founding),
       context_(context) {
   context.replicas.set_throttle([&context](const store::ReplicaSpec& spec, BrokerId follower) {
     return replication_throttle(context.catalog, {spec.topic, spec.partition}, context.config.id,
@@ -28,6 +29,7 @@ void ClusterServices::on_read(const store::ReadDone& event) { control.on_read(ev
 
 void ClusterServices::tick() {
   machine.watch_clock();
+  expiry.tick();
   watch_copy();
   if (context_.catalog.wanted(context_.self.address.broker) != wire::Wanted::kActive ||
       !context_.broker_state.unsupported_entry.empty()) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/cluster/copy_guard.h"
+#include "broker/cluster/expiry_clock_keeper.h"
 #include "broker/cluster/founding.h"
 #include "broker/cluster/leader_announcer.h"
 #include "broker/cluster/leader_transfers.h"
@@ -30,6 +31,7 @@ class ClusterServices : public Service {
   LeadershipPolicy policy;
   LeaderTransfers transfers;
   MachineWatch machine;
+  ExpiryClockKeeper expiry;
 
  private:
   void watch_copy();

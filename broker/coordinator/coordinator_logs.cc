@@ -136,7 +136,7 @@ Result<EntryHeader> CoordinatorLogs::append_entry(Replica& leader,
                                                   const wire::groups::Command& command,
                                                   ByteView body) {
   return context_.replicas.propose(leader, EntryKind::kGroups, offset_record_count(command), body,
-                                   context_.turn.wall_ms);
+                                   context_.turn.append_ms());
 }
 
 bool CoordinatorLogs::is_paused(Uid uid) const {

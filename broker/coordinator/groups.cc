@@ -437,7 +437,7 @@ void Groups::sweep_groups(Replica& replica, Partition& partition) {
 
 void Groups::forget_if_unused(Replica& replica, Partition& partition, const std::string& name,
                               const ConsumerGroup& group) {
-  const bool is_old = group.used_ms + config_.lifetimes.offsets_ms < turn_.wall_ms;
+  const bool is_old = group.used_ms + config_.lifetimes.offsets_ms < turn_.expiry_ms();
   if (!turn_.clock.is_confirmed() || !config_.are_lifetimes_known || group.has_members() ||
       !is_old || partition.classic.contains(name) || partition.live[name].proposed != Index{})
     return;

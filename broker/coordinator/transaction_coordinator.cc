@@ -71,7 +71,7 @@ void TransactionCoordinator::handle(const ReplyTo& to, const wire::TransactionRe
   const wire::TransactionState state = latest_of(*log, live, request.id);
   const TransactionDecision decision = decide_transaction(
       state, request,
-      {turn_.wall_ms, catalog_.applied().value, [this] { return producer_ids_.allocate(); }});
+      {turn_.append_ms(), catalog_.applied().value, [this] { return producer_ids_.allocate(); }});
   if (decision.must_wait && live.waiting.size() >= kMaxWaitingPerId)
     return to.fail(Code::kBusy, "the previous transaction is still ending: retry");
   std::function<void(bool)> respond;
@@ -199,7 +199,7 @@ void TransactionCoordinator::advance(const std::string& id) {
       live.markers =
           std::make_unique<MarkerWriter>(router_, *applied, [this, id] { ready_.insert(id); });
     if (!live.markers->step()) return;
-    if (!propose(*log, live, completed(latest, turn_.wall_ms)).ok()) return;
+    if (!propose(*log, live, completed(latest, turn_.append_ms())).ok()) return;
     const bool commits = latest.phase == wire::TransactionPhase::kPrepareCommit;
     ++metrics_.counters[commits ? counter_name("transactions_committed_total")
                                 : counter_name("transactions_aborted_total")];
@@ -222,7 +222,7 @@ void TransactionCoordinator::fail_waiting(Live& live, Time before) {
 void TransactionCoordinator::tick() {
   for (const auto& [id, live] : live_) ready_.insert(id);
   uint64_t open = 0, most_ids = 0;
-  int64_t oldest_ms = turn_.wall_ms;
+  int64_t oldest_ms = turn_.append_ms();
   for (const CoordinatorLogs::Led& log : logs_.all_led()) {
     open += log.transactions->active().size();
     for (const std::string& id : log.transactions->active()) {
@@ -232,7 +232,7 @@ void TransactionCoordinator::tick() {
         ready_.insert(id);
       } else if (state.has_retired_producer()) {
         abort_if_retired(log, id);
-      } else if (turn_.wall_ms - state.started_ms > state.timeout_ms &&
+      } else if (turn_.append_ms() - state.started_ms > state.timeout_ms &&
                  turn_.clock.is_confirmed()) {
         abort_if_late(log, id);
       }
@@ -243,16 +243,16 @@ void TransactionCoordinator::tick() {
   metrics_.counters[counter_name("transactional_ids_max")] = most_ids;
   metrics_.counters[counter_name("transactions_open")] = open;
   metrics_.counters[counter_name("transaction_oldest_age_seconds")] =
-      static_cast<uint64_t>((turn_.wall_ms - oldest_ms) / 1000);
+      static_cast<uint64_t>((turn_.append_ms() - oldest_ms) / 1000);
 }
 
 void TransactionCoordinator::abort_if_late(const CoordinatorLogs::Led& log, const std::string& id) {
   Live& live = live_of(log, id);
   const wire::TransactionState state = latest_of(log, live, id);
   if (state.phase != wire::TransactionPhase::kOngoing ||
-      turn_.wall_ms - state.started_ms <= state.timeout_ms)
+      turn_.append_ms() - state.started_ms <= state.timeout_ms)
     return;
-  if (!propose(log, live, aborted_by_force(state, turn_.wall_ms)).ok()) return;
+  if (!propose(log, live, aborted_by_force(state, turn_.append_ms())).ok()) return;
   reporter_.tell(events::kTransactionTimedOut,
                  {kv("transactional_id", id), kv("timeout_ms", state.timeout_ms)});
 }
@@ -263,13 +263,14 @@ void TransactionCoordinator::abort_if_retired(const CoordinatorLogs::Led& log,
   Live& live = live_of(log, id);
   const wire::TransactionState state = latest_of(log, live, id);
   if (state.phase == wire::TransactionPhase::kOngoing && state.has_retired_producer())
-    (void)propose(log, live, aborted_by_force(state, turn_.wall_ms)).ok();  // the next tick retries
+    (void)propose(log, live, aborted_by_force(state, turn_.append_ms()))
+        .ok();  // the next tick retries
 }
 
 void TransactionCoordinator::expire_ids(const CoordinatorLogs::Led& log) {
   size_t seen = 0;
   for (const auto& [updated_ms, id] : log.transactions->idle()) {
-    if (turn_.wall_ms - updated_ms <= config_.lifetimes.transactional_id_ms ||
+    if (turn_.expiry_ms() - updated_ms <= config_.lifetimes.transactional_id_ms ||
         ++seen > kExpiriesPerTick)
       return;
     if (!live_.contains(id) && !propose(log, live_of(log, id), wire::TransactionState{id}).ok())

@@ -253,7 +253,7 @@ Async<> PartitionCopy::append(Offset at, CopiedEntries copied) {
     }
     if (leader->stored->next_offset != at || context_.turn.clock.is_worth_waiting_for())
       co_return {};
-    const int64_t now_ms = context_.turn.wall_ms;
+    const int64_t now_ms = context_.turn.append_ms();
     CO_ASSIGN(const EntryHeader header,
               context_.replicas.propose(*leader, entry.kind, entry.offsets, entry.body,
                                         keeps_times && entry.timestamp_ms >= 0

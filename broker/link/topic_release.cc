@@ -36,7 +36,7 @@ Async<> delay_expiry(LinkContext& context, TopicId id) {
   if (retention_ms < 0) co_return {};
   RestoredTopic restored = RestoredTopic::of(context.catalog, id);
   restored.expiry_paused_until_ms =
-      context.turn.wall_ms + std::min(retention_ms, kMaxExpiryDelayMs);
+      context.turn.append_ms() + std::min(retention_ms, kMaxExpiryDelayMs);
   AWAIT_TRY(context.call(restored.change(context.catalog, id)));
   co_return {};
 }

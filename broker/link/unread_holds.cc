@@ -64,7 +64,7 @@ Async<> add_queue_positions(LinkContext& context, const UnreadHolds& holds,
 Async<> hold_unread(LinkContext& context, TopicId topic, std::vector<Offset> ends) {
   const CatalogTopic* found = context.catalog.topic(topic);
   if (found == nullptr) co_return {};
-  UnreadHold hold{context.turn.wall_ms};
+  UnreadHold hold{context.turn.append_ms()};
   for (uint32_t i = 0; i < ends.size(); ++i) {
     if (ends[i] > found->partitions.at(i).deleted_below) hold.ends[i] = ends[i];
   }
@@ -83,7 +83,7 @@ Async<> release_read_holds(LinkContext& context) {
   // Their end must not depend on the groups' coordinators.
   for (auto one = holds.begin(); one != holds.end();) {
     if (!context.config.are_lifetimes_known ||
-        context.turn.wall_ms < one->second.since_ms + context.config.lifetimes.unread_ms) {
+        context.turn.expiry_ms() < one->second.since_ms + context.config.lifetimes.unread_ms) {
       ++one;
       continue;
     }

@@ -182,7 +182,7 @@ Result<void> Produce::prepare(const Replica& replica, const BatchHeader& header,
     return Error{Code::kCorruptBatch, "only the broker can mark a batch as LogAppendTime"};
   ASSIGN(int64_t timestamp_ms, check_records(header, batch.bytes, rule.records));
   if (rule.uses_append_time) {
-    timestamp_ms = std::max(turn_.wall_ms, replica.stored->last_append_time_ms);
+    timestamp_ms = std::max(turn_.append_ms(), replica.stored->last_append_time_ms);
   } else if (timestamp_ms == header.max_timestamp_ms) {
     return {};
   }
@@ -284,7 +284,7 @@ Result<void> Produce::append_item(const wire::ProduceRequest::Item& item,
     const Batch& batch = batches[i];
     bool is_believed = is_mutant(Mutant::kRetentionByRecordTime);
     auto header = replicas_.propose(replica, EntryKind::kData, batch.records, batch.bytes,
-                                    is_believed ? claimed_ms(batch.bytes) : turn_.wall_ms);
+                                    is_believed ? claimed_ms(batch.bytes) : turn_.append_ms());
     if (!header.ok() && !is_begun) return header.error();
     if (!header.ok()) {  // damage was found just now; the batches before may have left already
       return Error{Code::kStale,

@@ -99,7 +99,7 @@ Result<Index> Produce::append_marker(Replica& replica, const wire::WriteMarkersR
   // Readers wait for the marker, so it may use the disk's reserve.
   TRY(store_.room_to_follow(kEntryHeaderBytes + body.size()));
   ASSIGN(const EntryHeader header,
-         replicas_.propose(replica, EntryKind::kMarker, 1, body, turn_.wall_ms));
+         replicas_.propose(replica, EntryKind::kMarker, 1, body, turn_.append_ms()));
   return header.index;
 }
 

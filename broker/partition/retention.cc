@@ -255,7 +255,7 @@ bool Retention::may_trim_soon(const Replica& replica) const {
   if (log.next_offset == log.start.offset) return false;
   const ExpiryRule rule = rule_of(replica);
   if (rule.bytes >= 0 && log.bytes > static_cast<uint64_t>(rule.bytes)) return true;
-  const int64_t soon_ms = turn_.wall_ms + 2 * enforcing_.idle_period_ms();
+  const int64_t soon_ms = turn_.expiry_ms() + 2 * enforcing_.idle_period_ms();
   return rule.ms >= 0 &&
          std::ranges::any_of(store_.pieces(replica.spec.uid), [&](const auto& piece) {
            return piece.end.next_offset > log.start.offset &&
@@ -283,7 +283,7 @@ void Retention::enforce(const Replica& known) {
   if (turn_.clock.is_confirmed() && !expiry.is_paused) report_long_hold(replica, rule);
   // The marker of a forced recovery can have no append time, and a trim takes all before it.
   if (const store::LogStart& now = replica.stored->start;
-      now.has_remote() && now.remote->nodes.back().appended_ms >= turn_.wall_ms - rule.ms)
+      now.has_remote() && now.remote->nodes.back().appended_ms >= turn_.expiry_ms() - rule.ms)
     rule.ms = -1;
   const auto start = decide(replica, rule);
   if (!start) return;
@@ -312,7 +312,8 @@ void Retention::enforce(const Replica& known) {
 void Retention::report_long_hold(const Replica& replica, const RetentionRule& rule) {
   if (rule.ms < 0 || rule.ages_below >= replica.high_watermark) return;
   const auto is_overdue = [&](Offset end, int64_t appended_ms) {
-    return end > rule.ages_below && appended_ms > 0 && (turn_.wall_ms - appended_ms) / 2 > rule.ms;
+    return end > rule.ages_below && appended_ms > 0 &&
+           (turn_.expiry_ms() - appended_ms) / 2 > rule.ms;
   };
   const store::ReplicaState& log = *replica.stored;
   bool is_long = std::ranges::any_of(store_.pieces(replica.spec.uid), [&](const auto& piece) {
@@ -341,7 +342,7 @@ std::optional<store::LogStart> Retention::decide(const Replica& replica,
     pieces.insert(cut, {*point, 0});
   }
   const store::LogStart& now = replica.stored->start;
-  const auto next = decide_trim(rule, *replica.stored, pieces, replica.commit, turn_.wall_ms);
+  const auto next = decide_trim(rule, *replica.stored, pieces, replica.commit, turn_.expiry_ms());
   if (!now.remote) return next;
   const Offset asked = std::min(rule.before, now.remote->end().offset);
   if (next) return with_remote_from(std::max(asked, next->offset), *next, now);

@@ -279,10 +279,11 @@ void DeliveryWindow::hold_dead(Offset offset) {
   constexpr size_t kMaxDeadHolds = 4;
   constexpr int64_t kLongestPeriodMs = int64_t{365} * 86'400'000;
   const int64_t period_ms = std::clamp<int64_t>(limits_.retention_ms / 2, 1, kLongestPeriodMs);
-  const int64_t until_ms = (std::max<int64_t>(time_.wall_ms, 0) / period_ms + 2) * period_ms;
+  const int64_t until_ms =
+      (std::max<int64_t>(time_.wall_ms + time_.append_ahead_ms, 0) / period_ms + 2) * period_ms;
   std::vector<DeadHold>& holds = state_.dead_holds;
   std::erase_if(holds, [this](const DeadHold& one) {
-    return time_.is_confirmed && one.until_ms <= time_.wall_ms;
+    return time_.is_confirmed && one.until_ms <= time_.wall_ms - time_.expiry_behind_ms;
   });
   if (holds.empty() || (holds.back().until_ms != until_ms && holds.size() < kMaxDeadHolds))
     return holds.push_back({offset, until_ms});
@@ -292,7 +293,7 @@ void DeliveryWindow::hold_dead(Offset offset) {
 Offset DeliveryWindow::held_from() const {
   Offset from = state_.first_unfinished();
   for (const DeadHold& hold : state_.dead_holds) {
-    if (time_.is_confirmed && hold.until_ms <= time_.wall_ms) continue;
+    if (time_.is_confirmed && hold.until_ms <= time_.wall_ms - time_.expiry_behind_ms) continue;
     for (const wire::JobRange& first : state_.dead_jobs.within({hold.from, from}, 1))
       from = first.begin;
   }

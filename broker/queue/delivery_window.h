@@ -19,6 +19,7 @@ struct QueueTime {
   Time now;
   int64_t wall_ms = 0;
   bool is_confirmed = true;  ///< otherwise no not-before time passes
+  int64_t expiry_behind_ms = 0, append_ahead_ms = 0;  ///< of `wall_ms`; see Turn
 };
 
 /// Below cursor(), every offset is done, has a slot here, is parked in the state, or is unloaded.

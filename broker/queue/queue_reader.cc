@@ -40,7 +40,8 @@ QueueReader::QueueReader(QueueContext& context, const store::ReplicaSpec& spec, 
 
 QueueTime QueueReader::time() const {
   const Turn& turn = context_.turn;
-  return {turn.now, turn.wall_ms, turn.clock.is_confirmed()};
+  return {turn.now, turn.wall_ms, turn.clock.is_confirmed(), turn.expiry_clock.behind_ms(),
+          turn.expiry_clock.ahead_ms()};
 }
 
 bool QueueReader::follows_link() const {

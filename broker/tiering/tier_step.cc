@@ -33,7 +33,7 @@ TierInput TierStep::input(bool may_expire) const {
           .may_expire = may_expire,
           .is_over_budget = longest_for_voters(replica_, context_.health).has_value(),
           .catalog_applied = context_.catalog.applied(),
-          .now_ms = context_.turn.wall_ms};
+          .now_ms = context_.turn.expiry_ms()};
 }
 
 bool TierStep::prepare() {

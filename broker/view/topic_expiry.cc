@@ -25,7 +25,7 @@ void follow_topic_expiry(TrimGate& gate, const Catalog& catalog, const BrokerCon
     if (!is_linked(*topic) && (hold == nullptr || !hold->ends.contains(replica.spec.partition)))
       rule = configured_retention(catalog.settings_of(*topic, config.id),
                                   config.are_lifetimes_known ? config.lifetimes : kKeepsAll);
-    rule.is_paused = is_expiry_paused(catalog, topic->id, turn.wall_ms);
+    rule.is_paused = is_expiry_paused(catalog, topic->id, turn.expiry_ms());
     if (const CatalogPartition* partition = catalog.partition({topic->id, replica.spec.partition});
         !state.is_registered || turn.now < state.replays_catalog_until ||
         (partition != nullptr && partition->recovery.step != wire::PartitionRecovery::Step::kNone))

@@ -57,6 +57,7 @@ class AdminCore {
   Result<void> pause_repairs(bool is_paused);
   Result<void> invite_broker(int32_t broker);
   Result<void> set_broker_count(uint32_t count);
+  Result<void> accept_time(const std::string& address);
   Result<BackupDescription> backup(wire::BackupRequest request);
   Result<std::vector<LinkDescription>> links(wire::LinkRequest request);
   Result<LinkDescription> link(wire::LinkRequest request);

@@ -78,6 +78,14 @@ Result<std::vector<BrokerConnection>> AdminCore::broker_connections(const std::s
   }
 }
 
+Result<void> AdminCore::accept_time(const std::string& address) {
+  if (auto checked = check_address(address); !checked.ok()) return checked;
+  const auto done = body_of<wire::DoneAnswer>(
+      port_.call(address, wire::AcceptTimeRequest{}, timeouts_.request_ms), address);
+  if (!done.ok()) return done.error();
+  return {};
+}
+
 Result<void> AdminCore::operate(wire::RequestBody request) {
   const auto* want = std::get_if<wire::WantBrokerRequest>(&request);
   const bool ends_something = std::holds_alternative<wire::CancelMoveRequest>(request) ||

@@ -19,6 +19,7 @@ strandlog_test(broker_test
     common/broker_settings_test.cc
     catalog/lifetimes_test.cc
     common/cluster_clock_test.cc
+    common/expiry_clock_test.cc
     common/conditions_test.cc
     common/coroutines_test.cc
     common/events_test.cc

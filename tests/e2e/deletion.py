@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """No single input deletes records: not a typed number, a broker's file, a clock or an unread copy."""
 
+import glob
 import json
 import subprocess
 
@@ -99,6 +100,35 @@ def test_a_file_changes_the_retention_only_if_all_files_agree():
         start(3, "--retention.ms=0")
         k.wait_healthy()
         c.wait_for("the records expire", lambda: not k.on_cluster("cat", "t", code=None).stdout)
+
+
+def start_at(k, offset, *settings):
+    """Restarts the only broker with a wall clock that is `offset` away, such as "+8d"."""
+    libraries = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+    if k.processes:
+        k.stop()
+    clock = {"LD_PRELOAD": libraries[0], "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    k.start(1, "--retention.check.interval=100ms", *settings, env=clock)
+    k.wait_healthy()
+
+
+def test_a_clock_that_jumps_deletes_nothing_until_it_is_accepted():
+    with Daemons() as k:
+        start_at(k, "+0")
+        filled(k, "t", 10)
+        filled(k, "gone", 1)
+        k.on_cluster("consume", "t", "-g", "billing", "-n", "4")
+        k.on_cluster("topic", "delete", "gone")
+        start_at(k, "+8d")
+        k.tells(1, "expiry-waits")
+        assert "expiry on broker 1 is 8d behind" in text(k, "cluster", "info")
+        assert "add --yes" in text(k, "cluster", "accept-time", code=2)
+        assert len(values(k, "t")) == 10
+        k.on_cluster("offsets", "get", "billing")
+        k.on_cluster("topic", "undelete", "gone")
+        k.on_cluster("cluster", "accept-time", "--yes")
+        c.wait_for("the records expire", lambda: not k.on_cluster("cat", "t", code=None).stdout)
+        assert k.json("cluster", "info")["expiry_waits"] == []
 
 
 if __name__ == "__main__":

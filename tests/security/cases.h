@@ -175,6 +175,9 @@ class Cases {
   List<wire::RepairRequest> of(Type<wire::RepairRequest>) const {
     return {{{wire::RepairRequest::Action::kResume}, {cluster(kAlter)}}};
   }
+  List<wire::AcceptTimeRequest> of(Type<wire::AcceptTimeRequest>) const {
+    return {{{}, {cluster(kAlter)}}};
+  }
   List<wire::BalanceRequest> of(Type<wire::BalanceRequest>) const {
     return {{{}, {cluster(kDescribe)}},
             {{wire::BalanceRequest::Action::kPause}, {cluster(kAlter)}}};

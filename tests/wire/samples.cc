@@ -234,6 +234,7 @@ std::vector<Request> sample_requests() {
       StatusRequest{},
       EventsRequest{kBig, 7},
       ListConnectionsRequest{kBig},
+      AcceptTimeRequest{},
       DescribeSettingsRequest{{{"orders", settings(), {"a"}, true}, {""}}, settings(), {"b"}},
       ProducerIdRequest{},
       GroupHeartbeatRequest{},
@@ -463,6 +464,7 @@ std::vector<PeerMessage> sample_peer_messages() {
   full.request_for = {3};
   full.to_broker = {4};
   full.disk = DiskReport{1200, true, kBig};
+  full.clocks.expiry_ms = 11;
   full.lifetimes = LifetimeReport{{1, -1, 3, 4, 5, 6, 7}, 9};
   full.outlived = {uuid<StoreId>(5), uuid<StoreId>(6)};
   full.survivors = {{{uuid<TopicId>(1), 2}, 3, {4}, {5}, {6}}};

@@ -573,6 +573,9 @@ class STRANDLOG_API Admin {
   /// For an orchestrator that runs the brokers 1 to `count`. It invites a removed broker if an
   /// earlier count has excluded it.
   Result<void> set_broker_count(uint32_t count);
+  /// Makes the broker at this address believe a jump of the clock now, instead of after
+  /// clock.jump.wait. What is due by the new time is then deleted.
+  Result<void> accept_time(const std::string& address);
 
   /// `lists_points` reads all restore points' names from the archive; otherwise only the newest is
   /// given.

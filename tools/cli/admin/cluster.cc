@@ -284,6 +284,7 @@ std::vector<Command> cluster_commands() {
                         {Exit::kConflict, "a broker belongs to another cluster"}}),
        .handler = found},
       cluster_info_command(),
+      accept_time_command(),
       balance_command(),
       {.path = "status",
        .summary = "show every counter and histogram of a broker",

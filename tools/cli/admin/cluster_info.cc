@@ -8,6 +8,7 @@
 #include "base/option_print.h"
 #include "tools/cli/admin/broker.h"
 #include "tools/cli/admin/cluster.h"
+#include "tools/cli/admin/expiry_wait.h"
 #include "tools/cli/admin/lag_total.h"
 #include "tools/cli/admin/topic_list.h"
 #include "tools/cli/frame/ask.h"
@@ -15,7 +16,7 @@
 namespace strandlog::tools {
 namespace {
 
-// Together with the headings, they make at most 23 lines.
+// Together with the headings, they make at most 24 lines.
 constexpr size_t kShownReasons = 2, kShownBrokers = 5, kShownTopics = 3, kShownGroups = 3;
 
 /// Never cuts a character apart.
@@ -47,6 +48,7 @@ class ClusterOverview {
     add_part("health", add_health(has_controller ? "controller: broker " +
                                                        std::to_string(cluster->catalog_leader)
                                                  : "no controller"));
+    add_expiry_waits(cluster->brokers);
     add_brokers(cluster->brokers);
     add_part("topics", add_topics());
     add_part("groups", add_groups());
@@ -76,6 +78,17 @@ class ClusterOverview {
     for (size_t i = 0; i < std::min(kShownReasons, health.reasons.size()); ++i)
       add_lines("  " + printable(health.reasons[i]));
     return {};
+  }
+
+  void add_expiry_waits(const std::vector<client::BrokerDescription>& brokers) {
+    Json& waits = report_.document["expiry_waits"] = Json::array();
+    for (const client::BrokerDescription& broker : brokers) {
+      if (!broker.alive) continue;
+      const auto status = admin_.broker_status(broker.address, std::chrono::seconds(1));
+      const auto wait = status.ok() ? ExpiryWait::of(*status) : std::nullopt;
+      if (wait && waits.empty()) add_lines(wait->text() + " (see: strandlog cluster accept-time)");
+      if (wait) waits.push_back(wait->json());
+    }
   }
 
   // Those that need attention come first.
@@ -171,6 +184,7 @@ Command cluster_info_command() {
       .examples = {"strandlog cluster info"},
       .json =
           R"({"cluster","profile","controller"|null,"health":{…},"brokers":[…],)"
+          R"("expiry_waits":[{"broker","jump_ms","remaining_ms"}],)"
           R"("topics":{"count","bytes","largest":[{"topic","bytes"}]},)"
           R"("groups":{"count","most_behind":[{"group","lag","oldest_unread_ms","expired"}]}}; )"
           R"(a part that is unknown is null)",

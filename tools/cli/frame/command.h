@@ -136,6 +136,7 @@ Command bench_latency_command();
 Command balance_command();
 Command topic_list_command();
 Command cluster_info_command();
+Command accept_time_command();
 Command topic_export_command();
 Command topic_apply_command();
 Command set_replicas_command();
