@@ -204,7 +204,7 @@ struct DescribePartitionsRequest {
   bool operator==(const DescribePartitionsRequest&) const = default;
 };
 
-/// Records below an offset may go, as far as the leader can cut its log there. Asked again until
+/// Deletes the committed records below an offset. Asked again until
 /// `start` is `next`; only a leader answers.
 struct TrimRequest {
   struct Item {

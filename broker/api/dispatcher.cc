@@ -289,7 +289,8 @@ void Dispatcher::route(const Call& call, const wire::CountRecordsRequest& reques
 }
 
 void Dispatcher::route(const Call& call, const wire::TrimRequest& request) {
-  partitions_.retention.handle(call.to, request);
+  wire::SetLogStartRequest starts = partitions_.retention.handle(call.to, request);
+  if (!starts.items.empty()) cluster_.control.set_log_starts(std::move(starts));
 }
 
 void Dispatcher::route(const Call& call, const wire::CreateTopicRequest& request) {

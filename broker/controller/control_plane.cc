@@ -214,6 +214,10 @@ void ControlPlane::hold(const wire::TopicPartition& where) {
       .ok();
 }
 
+void ControlPlane::set_log_starts(wire::SetLogStartRequest starts) {
+  (void)context_.router.send_to_leader(kCatalogPartition, {{}, std::move(starts)}, {}).ok();
+}
+
 void ControlPlane::when_current(const ReplyTo& to, uint32_t deadline_ms, ConfirmedReads::Then then,
                                 ConfirmedReads::Otherwise otherwise) {
   Controller* active = controller();

@@ -79,6 +79,8 @@ class ControlPlane : private CatalogFollower::Observer {
   void report_sizes(const ReplyTo& to, const wire::ReportSizesRequest& request);
   /// Asks the controller to keep the balancer away from a partition after a manual transfer.
   void hold(const wire::TopicPartition& where);
+  /// One attempt to reach the controller. The client repeats its trim until the log starts there.
+  void set_log_starts(wire::SetLogStartRequest starts);
   /// The catalog itself can be recovered without a controller.
   void force_recovery(const ReplyTo& to, const wire::WriteOffRequest& request,
                       uint32_t deadline_ms);

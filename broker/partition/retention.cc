@@ -361,18 +361,22 @@ bool Retention::trim(Replica& replica, const store::LogStart& start, TrimReason 
   return true;
 }
 
-void Retention::handle(const ReplyTo& to, const wire::TrimRequest& request) {
+wire::SetLogStartRequest Retention::handle(const ReplyTo& to, const wire::TrimRequest& request) {
   if (request.items.size() > kMostTrimmed) {
     to.fail(Code::kTooLarge, "a trim request can name at most " + std::to_string(kMostTrimmed) +
                                  " partitions; this one names " +
                                  std::to_string(request.items.size()));
-    return;
+    return {};
   }
   wire::TrimAnswer answer;
+  wire::SetLogStartRequest starts;
   for (const auto& asked : request.items) {
-    answer.items.push_back(look_at(asked, request.only_plan));
+    const auto& item = answer.items.emplace_back(look_at(asked, request.only_plan));
+    if (!request.only_plan && item.next > item.start)
+      starts.items.push_back({item.where, item.next});
   }
   to.answer(std::move(answer));
+  return starts;
 }
 
 wire::TrimAnswer::Item Retention::look_at(const wire::TrimRequest::Item& asked, bool only_plan) {
@@ -406,15 +410,14 @@ wire::TrimAnswer::Item Retention::look_at(const wire::TrimRequest::Item& asked, 
             {},
             {}};
   }
+  // Whole batches go at once, which frees a full disk even while the catalog has no leader.
   auto wanted = decide(*located.replica, {.before = asked.before});
   if (wanted && !only_plan) trim(*located.replica, *wanted, TrimReason::kRequest);
-  Offset start = replicas_.log_start(*located.replica);
-  Offset next = std::max(start, wanted ? wanted->first_readable() : start);
-  for (const auto& trim : store_.replicas().at(located.replica->spec.uid).trims) {
-    next = std::max(next,
-                    trim.prefix ? trim.prefix->start : trim.start.first_readable());  // on its way
-  }
-  return {asked.where, {}, start, next};
+  const Offset start = replicas_.log_start(*located.replica);
+  return {asked.where,
+          {},
+          start,
+          std::max(start, std::min(asked.before, located.replica->high_watermark))};
 }
 
 }  // namespace strandlog::broker

@@ -74,7 +74,8 @@ class Retention {
   /// come, or what others have here would go for it.
   bool is_near_budget() const { return is_near_budget_; }
   /// Lets go of what may go, and answers at once: whoever asks, asks until the log begins there.
-  void handle(const ReplyTo& to, const wire::TrimRequest& request);
+  /// The caller sends the result to the controller, which makes the new starts exact.
+  wire::SetLogStartRequest handle(const ReplyTo& to, const wire::TrimRequest& request);
 
  private:
   ExpiryRule rule_of(const Replica& replica) const {

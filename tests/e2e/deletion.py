@@ -73,6 +73,12 @@ def test_queue_delete_needs_yes_for_a_loss(k):
     k.on_cluster("queue", "delete", "busy", code=3)
 
 
+def test_a_trim_is_exact_within_a_batch(k):
+    filled(k, "users", 1000)
+    assert k.json("topic", "trim", "users", "--before", "501", "--yes")["partitions"][0]["new_start"] == 501
+    assert values(k, "users") == [b"%d" % i for i in range(501, 1000)]
+
+
 def retention_on(k, broker):
     done = k.run("-s", k.server(broker), "topic", "describe", "t", "-o", "json")
     return next(one["value"] for one in json.loads(done.stdout)["effective_settings"] if one["name"] == "retention.ms")

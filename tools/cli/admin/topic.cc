@@ -261,11 +261,8 @@ Result<Exit> trim(Invocation& invocation) {
   const bool shared = std::any_of(logs->begin(), logs->end(), [&](const auto& log) {
     return log.second.next_start < before->at(log.first);
   });
-  if (shared)
-    invocation.note(
-        "some records before --before are kept: they share a batch or an older segment with "
-        "records that must be kept");
-  if (!dry_run) return Exit::kDone;
+  if (shared) invocation.note("some records before --before stay: their leader runs version 0.5.0");
+  if (!dry_run) return shared ? Exit::kPartial : Exit::kDone;
   invocation.note("dry run: nothing was deleted; add --yes to delete");
   return Exit::kUsage;
 }
@@ -430,9 +427,8 @@ std::vector<Command> topic_commands() {
       set_replicas_command(),
       compact_command(),
       {.path = "topic trim",
-       .summary =
-           "permanently delete the oldest records, in whole batches or, for older data, whole "
-           "segments, and print the new start offsets; a dry run unless --yes is given",
+       .summary = "permanently delete the records before a position, and print the new start "
+                  "offsets; a dry run unless --yes is given",
        .options =
            {{.name = "before",
              .unit = "POS",
@@ -452,9 +448,10 @@ std::vector<Command> topic_commands() {
                     "strandlog topic trim orders --before 120000 -p 3 --yes"},
        .json = R"({"topic":"orders","dry_run":true,"partitions":[{"partition","start","before",)"
                R"("new_start"}]})",
-       .exits =
-           asking({{Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing was deleted"},
-                   {Exit::kNotFound, "no such topic or partition, or an offset above its end"}}),
+       .exits = asking(
+           {{Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing was deleted"},
+            {Exit::kNotFound, "no such topic or partition, or an offset above its end"},
+            {Exit::kPartial, "a broker that is not upgraded yet has kept some of the records"}}),
        .handler = trim},
       {.path = "topic delete",
        .summary = "delete a topic and all its records, without asking for confirmation",
