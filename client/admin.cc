@@ -57,6 +57,12 @@ Result<std::map<TopicPartition, int64_t>> Admin::compact(
   return compact_logs(impl_->runtime, partitions, impl_->config.request_timeout.count(),
                       std::min(patience.count(), kLongestMs));
 }
+Result<std::map<TopicPartition, int64_t>> Admin::compact_accepting_loss(
+    const std::vector<TopicPartition>& partitions, milliseconds patience) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
+  return compact_logs(impl_->runtime, partitions, impl_->config.request_timeout.count(),
+                      std::min(patience.count(), kLongestMs), true);
+}
 Result<std::vector<TransactionDescription>> Admin::list_transactions() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).list_transactions();
 }

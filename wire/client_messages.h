@@ -210,6 +210,7 @@ struct TrimRequest {
   struct Item {
     TopicPartition where;
     Offset before;
+    bool accepts_loss = false;  ///< in a CompactRequest: it may drop records that no replica has
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

@@ -29,6 +29,8 @@ inline constexpr ConditionKind kConditionKinds[] = {
      "The clock differs from the other brokers' clocks"},
     {"compaction-failing", "runbooks/disks.md#compaction-fails",
      "Compaction of a partition has failed three times in a row"},
+    {"compaction-stopped", "runbooks/disks.md#compaction-stops-at-corruption",
+     "Compaction stops at records that are corrupt on every replica", 3000},
     {"compaction-without-room", "runbooks/disks.md#compaction-fails",
      "Compaction lacks disk space"},
     {"connections-refused", "runbooks/clients.md#a-limit-is-reached",

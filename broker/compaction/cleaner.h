@@ -31,6 +31,7 @@ class Cleaner : public LogScan {
   store::ReadRequest wanted() const override;
   void take(const store::ReadResult& result) override;
   void skip_lost(Index first, Offset next) override;
+  bool would_drop_records(Offset /*next*/) const override { return phase_ != Phase::kFindEnd; }
   bool is_done() const override { return phase_ == Phase::kDone; }
 
   /// It has built every part once.

@@ -16,6 +16,20 @@ constexpr int kMaxBackoffDoublings = 5;
 constexpr int64_t kKeepSuspendedMs = 600'000;
 constexpr uint64_t kSmallestDirtySegment = 256u << 10;
 
+constexpr int64_t kReportCorruptionMs = 1000;
+
+std::string stop_text(const store::ReplicaSpec& spec, Offset corrupt_end) {
+  return spec.topic_name + "/" + std::to_string(spec.partition) +
+         " at records that are corrupt on every replica, before offset " +
+         std::to_string(corrupt_end.value) +
+         "; to drop them, which can bring back older values: " + "strandlog topic compact " +
+         spec.topic_name + " -p " + std::to_string(spec.partition) + " --accept-loss";
+}
+
+Error stop_error(const Replica& replica, Offset corrupt_end) {
+  return {Code::kConflict, "compaction stops in " + stop_text(replica.spec, corrupt_end)};
+}
+
 // One segment of each partition may not fit on a disk, and a full one has no room for a pass.
 CompactionRule hastened_by_low_space(CompactionRule rule, const Replica& leader,
                                      const PeerHealth& health) {
@@ -77,7 +91,11 @@ wire::TrimAnswer::Item Compactor::request(const wire::TrimRequest::Item& asked) 
                                         "\" does not have cleanup.policy=compact"});
   const Offset compacted = clean_end_of(*replica.stored);
   Known& known = known_[replica.spec.uid];
-  if (compacted >= asked.before) return {asked.where, {}, compacted, compacted};
+  const bool drops_corruption = asked.accepts_loss && known.corrupt_end;
+  if (compacted >= asked.before && !drops_corruption) {
+    known.requested.reset();
+    return {asked.where, {}, compacted, compacted};
+  }
   if (known.requested >= asked.before && known.outcome && replica.stored->trims.empty()) {
     const Result<void> outcome = *std::exchange(known.outcome, std::nullopt);
     known.requested.reset();
@@ -88,8 +106,11 @@ wire::TrimAnswer::Item Compactor::request(const wire::TrimRequest::Item& asked) 
     known.requested = asked.before;
     known.outcome.reset();
   }
-  if (!known.outcome) enqueue(replica.spec.uid);
-  return {asked.where, {}, compacted, asked.before};
+  if (!known.outcome) {
+    known.accepts_loss = asked.accepts_loss;
+    enqueue(replica.spec.uid);
+  }
+  return {asked.where, {}, compacted, std::max(asked.before, compacted.plus(1))};
 }
 
 void Compactor::enqueue(Uid uid) {
@@ -107,6 +128,7 @@ void Compactor::on_elected(Uid uid) {
 
 void Compactor::look_around() {
   const Time now = context_.turn.now;
+  if (now >= next_report_) report_corruption();
   if (looking_.start(now, context_.config.cleaner.backoff_ms, context_.catalog.shared_version())) {
     std::erase_if(known_, [this](const auto& entry) {
       const Replica* replica = context_.replicas.find(entry.first);
@@ -116,7 +138,8 @@ void Compactor::look_around() {
         std::ranges::count_if(known_, [](const auto& entry) { return entry.second.lacks_room; }));
     context_.metrics.counters[counter_name("compactions_failing")] =
         static_cast<uint64_t>(std::ranges::count_if(known_, [](const auto& entry) {
-          return entry.second.failures >= 3 && !entry.second.lacks_room;
+          return entry.second.failures >= 3 && !entry.second.lacks_room &&
+                 !entry.second.corrupt_end;
         }));
     if (now >= suspended_until_) suspended_.reset();
   }
@@ -173,7 +196,8 @@ void Compactor::decide(Replica& replica, const CompactionRule& rule) {
   const Offset stable_end = replica.stable().end;
   const bool is_dirty = stable_end > clean_end_of(log);
   const bool is_requested = known.requested > clean_end_of(log) && !known.outcome;
-  const bool is_forced = is_dirty && (is_requested || known.has_backlog);
+  const bool is_forced = (is_dirty && (is_requested || known.has_backlog)) ||
+                         (known.accepts_loss && known.corrupt_end && !known.outcome);
   const bool resumes =
       suspended_ && suspended_->uid() == replica.spec.uid && suspended_->applies_to(replica, rule);
   if (!is_forced && !resumes) {
@@ -199,7 +223,10 @@ void Compactor::decide(Replica& replica, const CompactionRule& rule) {
     return;
   }
   suspended_.reset();
-  if (!resumes) began_ = context_.turn.now;
+  if (!resumes) {
+    began_ = context_.turn.now;
+    has_pass_stopped_ = false;
+  }
   context_.replicas.trim_gate().hold(replica.spec.uid, {kCompactionHold});
 }
 
@@ -274,10 +301,38 @@ void Compactor::on_read(const store::ReadDone& event) {
   } else if (!next) {
     fail(done.uid, event.result.error());
   } else {
+    on_lost(*replica, event.damaged->first, *next);
+  }
+}
+
+void Compactor::on_lost(const Replica& replica, Index first, Offset next) {
+  Known& known = known_[replica.spec.uid];
+  if (pass_->scan()->would_drop_records(next)) {
+    if (!known.accepts_loss || !known.requested || known.outcome) {
+      known.corrupt_end = next;
+      has_pass_stopped_ = pass_->stop_before(first);
+      if (!has_pass_stopped_) fail(replica.spec.uid, stop_error(replica, next));
+      return;
+    }
     LOG(kWarn, "compaction drops an entry that is corrupt on every replica",
-        kv("topic", replica->spec.topic_name), kv("partition", replica->spec.partition),
-        kv("index", event.damaged->first));
-    pass_->scan()->skip_lost(event.damaged->first, *next);
+        kv("topic", replica.spec.topic_name), kv("partition", replica.spec.partition),
+        kv("index", first));
+  }
+  pass_->scan()->skip_lost(first, next);
+}
+
+void Compactor::report_corruption() {
+  next_report_ = context_.turn.now.plus_ms(kReportCorruptionMs);
+  for (auto& [uid, known] : known_) {
+    const Replica* replica = known.corrupt_end ? context_.replicas.find(uid) : nullptr;
+    if (replica == nullptr || !known.corrupt_end || !replica->leads()) continue;
+    if (context_.replicas.log_start(*replica) >= *known.corrupt_end) {
+      known.corrupt_end.reset();
+    } else {
+      reporter_.conditions().raise(
+          condition_kind("compaction-stopped"),
+          "stops compacting " + stop_text(replica->spec, *known.corrupt_end));
+    }
   }
 }
 
@@ -319,6 +374,9 @@ void Compactor::finish(const Replica& replica) {
   }
   Known& known = known_[replica.spec.uid];
   known.has_backlog = pass->is_partial();
+  if (has_pass_stopped_ && known.corrupt_end)
+    return fail(replica.spec.uid, stop_error(replica, *known.corrupt_end));
+  if (pass->totals().steps > 0) known.corrupt_end.reset();
   // A pass that began before the request may have left out some of its records.
   const bool is_complete =
       pass->wanted_end() >= known.requested || pass->wanted_end() == replica.stable().end;

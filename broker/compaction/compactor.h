@@ -42,6 +42,10 @@ class Compactor {
     bool has_backlog = false;  ///< the last pass was partial
     int failures = 0;          ///< since the last step
     bool lacks_room = false;   ///< the reason of the last failure
+    /// Passes stop at corrupt records, which end at this offset. Without them, an older value of
+    /// their keys would become the latest.
+    std::optional<Offset> corrupt_end;
+    bool accepts_loss = false;  ///< the waiting client lets the pass drop those records
     Time retry_at;
     Laggards laggards;
   };
@@ -62,6 +66,9 @@ class Compactor {
   Result<void> advance(Replica& replica);
   Result<void> read(const Replica& replica, store::ReadRequest request);
   void take(const Replica& replica, store::ReadResult result);
+  /// No replica can read the entries from `first` up to offset `next`.
+  void on_lost(const Replica& replica, Index first, Offset next);
+  void report_corruption();
   void charge(uint64_t bytes, const char* counter);
   void finish(const Replica& replica);
   void fail(Uid uid, const Error& error);
@@ -77,6 +84,8 @@ class Compactor {
   std::set<Uid> elected_;  ///< until they have committed an entry in their term
   std::deque<Uid> queue_;
   std::unique_ptr<CompactionPass> pass_;
+  bool has_pass_stopped_ = false;  ///< at corrupt records
+  Time next_report_;
   /// A suspended pass keeps the result of its scan until another pass needs the memory.
   std::unique_ptr<CompactionPass> suspended_;
   Time began_, suspended_until_;

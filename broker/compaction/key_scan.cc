@@ -68,6 +68,15 @@ void KeyScan::skip_lost(Index first, Offset next) {
   advance();
 }
 
+bool KeyScan::stop_before(Index first) {
+  if (phase_ != Phase::kLog || !is_first_range_ || input_.continues || first <= input_.min_last)
+    return false;
+  input_.end = offset_;
+  input_.last = first.previous();
+  advance();
+  return true;
+}
+
 Result<void> KeyScan::take_entry(const EntryView& entry) {
   const EntryHeader& header = entry.header;
   const store::CompactedPrefix::Part* part = nullptr;

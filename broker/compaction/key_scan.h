@@ -47,6 +47,11 @@ class KeyScan : public LogScan {
   store::ReadRequest wanted() const override;
   void take(const store::ReadResult& result) override;
   void skip_lost(Index first, Offset next) override;
+  bool would_drop_records(Offset next) const override {
+    return phase_ != Phase::kLog || next > floor_;
+  }
+  /// Ends the pass before the unreadable entry `first`. False if the pass must reach that far.
+  bool stop_before(Index first);
   bool is_done() const override { return phase_ == Phase::kDone; }
 
   // ---- once it is done

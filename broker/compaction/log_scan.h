@@ -18,6 +18,8 @@ class LogScan {
   /// No replica can read the entries from `first` up to offset `next`. The scan continues without
   /// their records.
   virtual void skip_lost(Index first, Offset next) = 0;
+  /// Whether skip_lost() would drop records that consumers are meant to get.
+  virtual bool would_drop_records(Offset next) const = 0;
   virtual bool is_done() const = 0;
   const std::optional<Error>& error() const { return error_; }
 

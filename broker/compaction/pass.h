@@ -46,6 +46,8 @@ class CompactionPass {
   bool applies_to(const Replica& replica, const CompactionRule& rule) const;
   bool is_partial() const { return keys_->is_partial(); }
   std::shared_ptr<LogScan> scan() const;
+  /// As KeyScan::stop_before().
+  bool stop_before(Index first) { return !cleaner_ && keys_->stop_before(first); }
   /// A replica that no longer leads finishes its scan of the keys, in case it leads again.
   Result<Next> run(Replica& replica, Laggards& laggards);
   /// Keeps only the result of that scan.

@@ -54,14 +54,15 @@ Result<std::map<TopicPartition, TrimmedLog>> trim_logs(
 
 Result<std::map<TopicPartition, int64_t>> compact_logs(
     Port& port, const std::vector<TopicPartition>& partitions, int64_t timeout_ms,
-    int64_t patience_ms) {
+    int64_t patience_ms, bool accepts_loss) {
   const FoundEnds found = find_ends(port, partitions, timeout_ms, IsolationLevel::kReadCommitted);
   if (found.missing) return *found.missing;
   std::map<TopicPartition, int64_t> compacted;
   LeaderRounds<wire::CompactRequest, wire::TrimAnswer> rounds(
       port, patience_ms,
       [&](auto& request, const auto& where, const TopicPartition& name) {
-        request.items.push_back({where, Offset{static_cast<uint64_t>(found.ends.at(name).end)}});
+        request.items.push_back(
+            {where, Offset{static_cast<uint64_t>(found.ends.at(name).end)}, accepts_loss});
       },
       [&](const TopicPartition& where, const auto& item) {
         compacted[where] = static_cast<int64_t>(item.start.value);

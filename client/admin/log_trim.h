@@ -16,6 +16,6 @@ Result<std::map<TopicPartition, TrimmedLog>> trim_logs(
 /// What Admin::compact() promises.
 Result<std::map<TopicPartition, int64_t>> compact_logs(
     Port& port, const std::vector<TopicPartition>& partitions, int64_t timeout_ms,
-    int64_t patience_ms);
+    int64_t patience_ms, bool accepts_loss = false);
 
 }  // namespace strandlog::client

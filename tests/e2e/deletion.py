@@ -3,6 +3,8 @@
 
 import glob
 import json
+import os
+import pathlib
 import subprocess
 
 import cases
@@ -135,6 +137,45 @@ def test_a_clock_that_jumps_deletes_nothing_until_it_is_accepted():
         k.on_cluster("cluster", "accept-time", "--yes")
         c.wait_for("the records expire", lambda: not k.on_cluster("cat", "t", code=None).stdout)
         assert k.json("cluster", "info")["expiry_waits"] == []
+
+
+def corrupt(k, broker, value):
+    """Changes one byte of `value` in the segments of a stopped broker."""
+    found = 0
+    for path in pathlib.Path(k.data(broker)).rglob("*.seg"):
+        data = path.read_bytes()
+        found += data.count(value)
+        path.write_bytes(data.replace(value, b"#" + value[1:]))
+    assert found > 0
+
+
+def push_into_segments(k, topic, *flags):
+    k.produce(topic, b"".join(b"k%d:%s\n" % (n, os.urandom(500).hex().encode()) for n in range(3000)), *flags)
+
+
+def test_compaction_stops_at_corruption_until_the_loss_is_accepted():
+    small_journal = ("--journal.file.bytes=1MiB", "--journal.max.bytes=20MiB")
+    keyed = ("-K", ":", "-z", "none")
+    with Daemons() as k:
+        k.start(1, *small_journal)
+        k.wait_healthy()
+        k.on_cluster("topic", "create", "rights", "-c", "cleanup.policy=compact")
+        for line in (b"bob:old", b"bob:new", b"ann:administrator", b"ann:access-revoked"):
+            k.produce("rights", line + b"\n", *keyed)
+        for _ in range(3):
+            push_into_segments(k, "rights", *keyed)
+        k.stop()
+        corrupt(k, 1, b"access-revoked")
+        k.start(1, *small_journal)
+        c.wait_for("it leads", lambda: k.on_cluster("cat", "rights", "-n", "1", code=None).stdout)
+        for _ in range(2):
+            assert "--accept-loss" in text(k, "topic", "compact", "rights", code=6)
+        assert k.lines("rights", "-n", "1") == [b"new"]
+        assert k.on_cluster("cat", "rights", "--latest", "--key", "ann", code=None).returncode != 0
+        c.wait_for("health names it", lambda: "--accept-loss" in text(k, "health", code=None))
+        k.on_cluster("topic", "compact", "rights", "--accept-loss")
+        assert len(k.lines("rights")) == 3002
+        k.wait_healthy()
 
 
 if __name__ == "__main__":

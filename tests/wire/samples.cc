@@ -248,7 +248,7 @@ std::vector<Request> sample_requests() {
       ProduceRequest{2, {{where(0), 1, 0}}, "t", kBig},
       FetchRequest{
           .items = {}, .reads_compacted = true, .reads_committed = true, .reads_thinned = true},
-      CompactRequest{{{where(0), {kBig}}}},
+      CompactRequest{{{where(0), {kBig}, true}}},
       TransactionRequest{},
       TransactionRequest{
           TransactionRequest::Action::kTerminate, "t", 1, 2, 3, 4, {where(1)}, {"g"}},

@@ -418,6 +418,10 @@ class STRANDLOG_API Admin {
   /// kConflict unless the topic's cleanup.policy has compact. After kTimeout, compaction goes on.
   Result<std::map<TopicPartition, int64_t>> compact(const std::vector<TopicPartition>& partitions,
                                                     milliseconds patience);
+  /// compact() fails with kConflict at records that are corrupt on every replica. This call drops
+  /// them instead, so an older value of their keys can become the latest.
+  Result<std::map<TopicPartition, int64_t>> compact_accepting_loss(
+      const std::vector<TopicPartition>& partitions, milliseconds patience);
   /// Returns when the deletion is committed.
   Result<void> delete_topic(const std::string& name);
   /// Brings back a topic within the brokers' delete.grace, with its records, settings and committed

@@ -13,8 +13,10 @@ Result<Exit> compact_topic(Invocation& invocation) {
   ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[0]));
   ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
   ASSIGN(const auto before, lift(admin.describe_topic(topic.name)));
-  ASSIGN(const auto compacted,
-         lift(admin.compact(partitions, invocation.values.duration("wait-timeout"))));
+  const auto patience = invocation.values.duration("wait-timeout");
+  ASSIGN(const auto compacted, lift(invocation.values.flag("accept-loss")
+                                        ? admin.compact_accepting_loss(partitions, patience)
+                                        : admin.compact(partitions, patience)));
   ASSIGN(const auto after, lift(admin.describe_topic(topic.name)));
 
   Report report{.document = {{"topic", topic.name}, {"partitions", Json::array()}}};
@@ -49,6 +51,10 @@ Command compact_command() {
                    .flag = 'p',
                    .type = OptionType::kList,
                    .help = "only these partitions, comma-separated"},
+                  {.name = "accept-loss",
+                   .type = OptionType::kBool,
+                   .help = "drop records that are corrupt on every replica; an older value of "
+                           "their keys can become the latest"},
                   {.name = "wait-timeout",
                    .type = OptionType::kDuration,
                    .unit = "s",
@@ -62,7 +68,8 @@ Command compact_command() {
           R"({"topic","partitions":[{"partition","compacted_to","end","bytes_before","bytes"}]})",
       .exits = asking({{Exit::kNotFound, "no such topic or partition"},
                        {Exit::kConflict,
-                        "the topic's cleanup.policy lacks compact, or a pass lacks disk space"}}),
+                        "the topic's cleanup.policy lacks compact, or a pass lacks disk space or "
+                        "stops at corrupt records"}}),
       .handler = compact_topic};
 }
 
