@@ -80,6 +80,7 @@ strandlog_library(broker
     cluster/leader_transfers.cc
     cluster/leadership_policy.cc
     cluster/machine_watch.cc
+    cluster/removal_gate.cc
     cluster/replica_lifecycle.cc
     cluster/survivor_recovery.cc
     common/address.cc
@@ -270,6 +271,7 @@ strandlog_library(broker
     queue/unloaded_jobs.cc
     repair/cut_logs.cc
     repair/mending.cc
+    repair/read_back.cc
     repair/scrub.cc
     replication/backlog.cc
     replication/disk_patience.cc
@@ -316,6 +318,7 @@ strandlog_library(broker
     view/partition_locator.cc
     view/peer_health.cc
     view/peer_links.cc
+    view/read_backs.cc
     view/router.cc
     view/session_history.cc
     view/task_context.cc

@@ -296,6 +296,7 @@ void Shard::send() {
   announcement.space = health_.space(self_.address.broker);
   announcement.links = &health_.links().own_report();
   announcement.disk = health_.disks().report_of(self_.address.broker);
+  announcement.read_backs = health_.read_backs().own_report();
   announcement.lifetimes = config_.own_lifetimes;
   announcement.is_expected = [this](BrokerId peer) { return listeners_->gate.expects(peer); };
   announcement.outlived_by = [this](BrokerId peer) { return health_.sessions().outlived_by(peer); };

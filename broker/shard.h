@@ -67,6 +67,7 @@ class Shard {
   bool is_led_everywhere() const;
   /// Nor is any replica on its way, nor one of a topic lost.
   bool has_all_copies() const;
+  ReadBacks& read_backs() { return health_.read_backs(); }
   /// What it has stored names another broker. That is known from the first turn on.
   bool knows_other_members() const;
   bool has_moves() const { return !catalog_.moving().empty(); }

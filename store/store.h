@@ -349,6 +349,9 @@ class Store {
   virtual Result<void> append_settled(Uid uid, ByteView run) = 0;
   /// No more may come for a while: what append_settled() took is to become durable. Of any replica.
   virtual void hurry(Uid uid) = 0;
+  /// Its durable entries go to its segment soon, even if they are few, so that they can be read
+  /// past memory. Of a replica that is in service.
+  virtual void write_to_segment(Uid uid) = 0;
 
   /// Whether an append of `bytes` may be accepted now: kDiskFull when free space less the reserve
   /// does not cover it and all that is not in segments yet, kBusy when the journal is full. Alone

@@ -183,6 +183,21 @@ struct SurvivorReport {
   bool operator==(const SurvivorReport&) const = default;
 };
 
+/// How far a broker has read one of its replicas from its disk.
+struct ReadBack {
+  Uid replica;
+  Index last;             ///< corrupt entries up to here are in PeerMessage::damaged
+  bool is_whole = false;  ///< it has reached the commit index at least once
+  bool operator==(const ReadBack&) const = default;
+};
+
+/// Each report replaces the last one.
+struct ReadBackReport {
+  std::vector<Uid> wanted = {};     ///< replicas that their brokers are to read
+  std::vector<ReadBack> read = {};  ///< those of the sender that a broker wants read, by uid
+  bool operator==(const ReadBackReport&) const = default;
+};
+
 /// One message between brokers: who speaks, then everything this turn has for that peer.
 struct PeerMessage {
   uint16_t version = kWireVersion;
@@ -243,6 +258,7 @@ struct PeerMessage {
   std::optional<CommitList> commits = {};  ///< only for replicas that have sent `takes_notices`
   uint64_t commits_seen = 0;  ///< the last list of `to_boot` that followed without a gap
   std::optional<LifetimeReport> lifetimes = {};  ///< with `faulty`; version 0.5.0 sends none
+  std::optional<ReadBackReport> read_backs = {};  ///< with `faulty`
   bool operator==(const PeerMessage&) const = default;
 };
 

@@ -94,6 +94,10 @@ inline constexpr ConditionKind kConditionKinds[] = {
     {"repair-needs-operator", "runbooks/replication.md#a-repair-needs-an-operator",
      "The cluster cannot prove that a repair is safe, and names the command that is needed", 1500,
      5000},
+    {"replica-unverified", "runbooks/replication.md#a-move-waits-for-a-replica-to-be-read",
+     "A move has waited for 30 seconds for a remaining replica that is corrupt or is not being "
+     "read",
+     500, 30'000},
     {"replicas-corrupt", "runbooks/data-directories.md#a-file-is-corrupt",
      "Replicas have corrupt entries"},
     {"replicas-faulty", "runbooks/data-directories.md#a-file-is-corrupt",

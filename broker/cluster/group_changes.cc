@@ -62,6 +62,7 @@ std::vector<wire::GroupMembers> GroupChanges::step() {
       news.push_back({where, partition.creation, now.index, to_wire(now).voters, newcomer});
     }
   }
+  removals_.forget_others();
   return news;
 }
 
@@ -83,7 +84,7 @@ void GroupChanges::advance(Replica& replica, const CatalogPartition& partition) 
     }
     if (!votes) voters.push_back(member_of(move.to));
   }
-  change(replica, std::move(voters), {});
+  if (removals_.may_remove(replica, partition)) change(replica, std::move(voters), {});
 }
 
 // A member that this catalog has not minted yet: the group has long gone on, and this broker's

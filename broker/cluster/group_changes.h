@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "broker/catalog/catalog.h"
+#include "broker/cluster/removal_gate.h"
 #include "broker/replication/replica_sweep.h"
 #include "broker/replication/replicas.h"
 #include "broker/view/peer_health.h"
@@ -16,8 +17,12 @@ namespace strandlog::broker {
 /// by the shard's thread.
 class GroupChanges {
  public:
-  GroupChanges(Replicas& replicas, const Catalog& catalog, const PeerHealth& health)
-      : replicas_(replicas), catalog_(catalog), health_(health) {}
+  GroupChanges(Replicas& replicas, const Catalog& catalog, PeerHealth& health,
+               Conditions& conditions)
+      : replicas_(replicas),
+        catalog_(catalog),
+        health_(health),
+        removals_(catalog, health, conditions) {}
 
   /// Takes the next step of every move in a group that is led here. Returns what the catalog does
   /// not know yet; repeat it until it does.
@@ -40,6 +45,7 @@ class GroupChanges {
   Replicas& replicas_;
   const Catalog& catalog_;
   const PeerHealth& health_;
+  RemovalGate removals_;
   ReplicaSweep tidying_{replicas_};
 };
 

@@ -23,7 +23,7 @@ ControlPlane::ControlPlane(const ShardContext& context)
       server_(turn_, store_, replicas_, peers_, follower_),
       lifecycle_(context.config, self_, turn_, store_, replicas_, peers_, catalog_, context.leaders,
                  follower_, duty_),
-      changes_(replicas_, catalog_, context.health),
+      changes_(replicas_, catalog_, context.health, context.reporter.conditions()),
       survivors_(broker_state_, replicas_, catalog_, context.health, context.reporter),
       claims_(turn_, catalog_),
       recovery_(self_, turn_, replicas_, catalog_, context.health, context.reporter, follower_,

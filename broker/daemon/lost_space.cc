@@ -65,11 +65,36 @@ void LostSpace::look(Shard& shard, Time now) {
     reclaimable += one.cluster == shard.cluster() ? bytes_[one.store] : 0;
   shard.set_counter(counter_name("disk_reclaimable_bytes"), reclaimable);
   const bool has_place = left_.size() < store::DataDirectory::kMostLost;
-  if (!shard.is_full() && (has_place || !shard.has_all_copies())) return;
-  remove(next->store,
-         shard.is_full() ? "the disk is full" : "the limit of quarantined stores is reached");
+  if (!has_place && shard.has_all_copies()) need_ = "the limit of quarantined stores is reached";
+  if (shard.is_full()) need_ = "the disk is full";
+  if (!need_ || !are_remaining_replicas_read(shard)) return;
+  remove(next->store, *need_);
+  need_.reset();
+  read_.clear();
   shard.forget_quarantined(path_of(next->store));
   left_.erase(next);
+}
+
+// What the reads find corrupt is reported with them, and ends is_led_everywhere() until its repair.
+bool LostSpace::are_remaining_replicas_read(Shard& shard) {
+  const Catalog& catalog = shard.catalog();
+  bool are_read = true;
+  const auto check = [&](const CatalogPartition& partition) {
+    std::vector<wire::CatalogReplica> remaining = partition.replicas;
+    std::erase_if(remaining, [&](const auto& one) { return catalog.is_lost(one); });
+    if (partition.on(shard.config().id) == nullptr ||
+        remaining.size() >= ReadBacks::kEnoughReplicas)
+      return;
+    for (const wire::CatalogReplica& replica : remaining) {
+      if (read_.contains(replica.uid)) continue;
+      const auto read = shard.read_backs().ask(replica);
+      if (read && read->is_whole) read_.insert(replica.uid);
+      are_read = false;
+    }
+  };
+  if (const CatalogPartition* own = catalog.partition(kCatalogPartition)) check(*own);
+  for (const auto& [id, topic] : catalog.topics()) std::ranges::for_each(topic.partitions, check);
+  return are_read;
 }
 
 // It reads the store's journal once, on another thread, and skips the segments.

@@ -5,6 +5,7 @@
 #include <future>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -26,6 +27,9 @@ class LostSpace {
 
  private:
   void remove(const StoreId& store, const std::string& why);
+  /// Of the partitions with a replica on this broker that have fewer than three. It asks for the
+  /// reads, so call it until it returns true.
+  bool are_remaining_replicas_read(Shard& shard);
 
   /// Tells the shard which replicas a store has, once a partition may need one of them.
   void list_replicas(Shard& shard);
@@ -39,6 +43,8 @@ class LostSpace {
   Time next_look_;
   Index checked_at_;  ///< the catalog that needed none of the stores
   std::optional<Time> spare_since_;
+  std::optional<std::string> need_;  ///< why the next store is to go, once that is safe
+  std::set<Uid> read_;               ///< for that
   std::atomic<bool> is_removing_ = false;
   std::jthread remover_;
 };

@@ -3,6 +3,7 @@
 
 #include "broker/repair/cut_logs.h"
 #include "broker/repair/mending.h"
+#include "broker/repair/read_back.h"
 #include "broker/repair/scrub.h"
 #include "broker/view/service.h"
 #include "broker/view/shard_context.h"
@@ -16,12 +17,15 @@ struct RepairServices : Service {
               context.replicas.new_ticket()),
         cut_logs(context.turn, context.store, context.replicas),
         mending(context.turn, context.store, context.replicas, context.peers, context.catalog,
-                context.health, context.metrics, context.reporter) {}
+                context.health, context.metrics, context.reporter),
+        read_back(context) {}
 
   void on_read(const store::ReadDone& event) override {
     scrub.on_read(event);
     mending.on_read(event);
+    read_back.on_read(event);
   }
+  void tick() override { read_back.tick(); }
   void poll() override {
     scrub.tick();
     cut_logs.tick();
@@ -31,6 +35,7 @@ struct RepairServices : Service {
   Scrub scrub;
   CutLogs cut_logs;
   Mending mending;
+  ReadBackReader read_back;
 };
 
 }  // namespace strandlog::broker

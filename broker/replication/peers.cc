@@ -281,6 +281,7 @@ void Peers::flush(Time now, int64_t heartbeat_ms, const Announcement& announceme
         if (announcement.space != nullptr) message.space = *announcement.space;
         if (announcement.links != nullptr) message.links = *announcement.links;
         message.disk = announcement.disk;
+        message.read_backs = announcement.read_backs;
         message.lifetimes = announcement.lifetimes;
         if (announcement.outlived_by) message.outlived = announcement.outlived_by(id);
         // Who was down while we moved looks for us where we were, and the catalog that would tell

@@ -63,6 +63,7 @@ class Peers {
     const wire::LinkReport* links = nullptr;
     std::optional<wire::DiskReport> disk = {};
     std::optional<wire::LifetimeReport> lifetimes = {};
+    std::optional<wire::ReadBackReport> read_backs = {};
     /// For the fields of wire::PeerMessage that differ by receiver: `to_broker` and `outlived`.
     std::function<bool(BrokerId)> is_expected = {};
     std::function<std::vector<StoreId>(BrokerId)> outlived_by = {};

@@ -45,6 +45,7 @@ void PeerHealth::observe(const wire::PeerMessage& message) {
   hear_of_space(message.from, message.full, message.crowded);
   longest_logs_[message.from] = message.longest_log;
   lifetimes_[message.from] = message.lifetimes;
+  read_backs_.observe(message.from, message.read_backs);
   if (message.space) {
     set_space(message.from, *message.space);
   } else {
@@ -72,6 +73,7 @@ const wire::SpaceReport* PeerHealth::space(BrokerId broker) const {
 void PeerHealth::watch_brokers(Time now) {
   watched_at_ = now;
   links_.update(now);
+  read_backs_.update(now);
   std::set<BrokerId> reachable = {self_.address.broker};
   for (const auto& [id, broker] : catalog_.brokers()) {
     Time& at = reachable_at_.try_emplace(id, now).first->second;

@@ -11,6 +11,7 @@
 #include "broker/replication/replicas.h"
 #include "broker/view/disk_comparison.h"
 #include "broker/view/peer_links.h"
+#include "broker/view/read_backs.h"
 #include "broker/view/session_history.h"
 
 namespace strandlog::broker {
@@ -52,6 +53,7 @@ class PeerHealth {
   const DiskComparison& disks() const { return disks_; }
   SessionHistory& sessions() { return sessions_; }
   const SessionHistory& sessions() const { return sessions_; }
+  ReadBacks& read_backs() { return read_backs_; }
   /// It is unreachable, and no partition names it, so nothing has to wait for it. It still belongs
   /// to the cluster, and may return.
   bool is_retired(BrokerId broker) const { return retired_.contains(broker); }
@@ -111,6 +113,7 @@ class PeerHealth {
   PeerLinks links_{self_, replicas_, catalog_};
   DiskComparison disks_;
   SessionHistory sessions_;
+  ReadBacks read_backs_;
   std::set<BrokerId> retired_;
   Time next_retirement_check_;
   std::map<BrokerId, std::set<Uid>> faulty_elsewhere_;

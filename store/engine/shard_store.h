@@ -62,6 +62,7 @@ class ShardStore final : public Store {
   Result<void> append_rotten(Uid uid, ByteView entry) override;
   Result<void> append_settled(Uid uid, ByteView run) override;
   void hurry(Uid uid) override;
+  void write_to_segment(Uid uid) override { ready_.insert(in_service(uid).state().spec.uid); }
   Result<void> room_for(uint64_t bytes) const override {
     return room_above(options_.reserve_bytes, bytes);
   }

@@ -178,5 +178,23 @@ def test_compaction_stops_at_corruption_until_the_loss_is_accepted():
         k.wait_healthy()
 
 
+def test_fewer_replicas_keep_a_record_that_only_the_old_ones_had():
+    with Daemons(3) as k:
+        for broker in (1, 2, 3):
+            k.start(broker, "--journal.file.bytes=1MiB", "--journal.max.bytes=20MiB")
+        k.initialize()
+        k.on_cluster("topic", "create", "t", "-p", "3")
+        for partition in "012":
+            k.produce("t", b"the-marked-record\n", "-p", partition, "-z", "none")
+            push_into_segments(k, "t", "-p", partition, "-z", "none")
+        c.wait_for("broker 1 has everything", lambda: k.has_whole_log("t", 1))
+        k.stop(1)
+        corrupt(k, 1, b"the-marked-record")
+        k.start(1)
+        k.wait_healthy()
+        k.on_cluster("topic", "set-replicas", "t", "-r", "1", "--wait")
+        assert k.lines("t").count(b"the-marked-record") == 3
+
+
 if __name__ == "__main__":
     cases.main(__file__)

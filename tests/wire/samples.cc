@@ -464,6 +464,7 @@ std::vector<PeerMessage> sample_peer_messages() {
   full.request_for = {3};
   full.to_broker = {4};
   full.disk = DiskReport{1200, true, kBig};
+  full.read_backs = ReadBackReport{{Uid{1}}, {{Uid{2}, Index{kBig}, true}}};
   full.clocks.expiry_ms = 11;
   full.lifetimes = LifetimeReport{{1, -1, 3, 4, 5, 6, 7}, 9};
   full.outlived = {uuid<StoreId>(5), uuid<StoreId>(6)};

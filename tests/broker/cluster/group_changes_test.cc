@@ -70,7 +70,7 @@ class GroupChangesTest : public BrokerOne {
   }
   size_t learners() { return replica().group->membership().learners.size(); }
 
-  GroupChanges changes_{replicas_, catalog_, health_};
+  GroupChanges changes_{replicas_, catalog_, health_, reporter_.conditions()};
 };
 
 TEST_F(GroupChangesTest, ANewcomerListensAndThenTakesItsPlace) {
