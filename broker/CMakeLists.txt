@@ -291,6 +291,7 @@ strandlog_library(broker
     security/authorizer.cc
     security/login_limiter.cc
     security/quotas.cc
+    space/journal_eraser.cc
     space/room.cc
     space/space_account.cc
     state/access_state.cc

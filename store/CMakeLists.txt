@@ -28,6 +28,7 @@ strandlog_library(store
     format/journal_format.cc
     format/segment_format.cc
     journal/journal.cc
+    journal/journal_erasure.cc
     journal/journal_scan.cc
     journal/round_draft.cc
     memory/base_image.cc

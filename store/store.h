@@ -389,6 +389,12 @@ class Store {
   /// reads it, and would find what has rotted there. Waits while a replica is faulty or cut, and
   /// while space is short.
   virtual void renew_journal() = 0;
+  /// Records have been trimmed or their replica has died since the last erasure began. After a
+  /// start, it is true if that has ever happened.
+  virtual bool has_deleted_records() const = 0;
+  /// One step of overwriting all that the journal's files held when the erasure began, which is at
+  /// the first step. It writes at most `bytes`. False once the erasure is complete.
+  virtual bool erase_journal(uint64_t bytes) = 0;
   /// Paths of journal files that somebody else has removed or cut short since the last call. If
   /// they held rounds, a base image is made whatever else waits. Reads the directory.
   virtual std::vector<std::string> find_deleted_journal_files() = 0;

@@ -42,6 +42,8 @@ inline constexpr ConditionKind kConditionKinds[] = {
     {"disk-almost-full", "runbooks/disks.md#a-disk-is-full", "The disk has less than 64 MiB free"},
     {"disk-full", "runbooks/disks.md#a-disk-is-full", "The broker rejects writes"},
     {"disk-slow", "runbooks/disks.md#a-disk-stalls", "The disk has stalled in the last 20 seconds"},
+    {"erasure-overdue", "runbooks/disks.md#deleted-records-stay-in-the-journal",
+     "The journal has not been overwritten for 6 hours after that was due", 1000},
     {"group-limit", "runbooks/clients.md#a-limit-is-reached",
      "A consumer group is refused because of its size", 60'000},
     {"internal-replicas-missing", "runbooks/replication.md#a-replica-is-out-of-sync",

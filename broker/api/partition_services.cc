@@ -29,6 +29,7 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
       compactor({context.config, context.turn, context.store, context.replicas, context.catalog,
                  context.health, space, context.metrics, context.broker_state},
                 context.locator, context.reporter, worker),
+      journal_eraser(context.turn, context.store, context.reporter.conditions()),
       queues(Queues::create(context, log, remote.sizes, pool)) {}
 
 void PartitionServices::on_read(const store::ReadDone& event) {
@@ -46,6 +47,7 @@ void PartitionServices::tick() {
   time_index.tick();
   remote.cache.tick();
   remote.sizes.tick();
+  journal_eraser.tick();
   queues->tick();
 }
 

@@ -93,6 +93,8 @@ Result<void> ShardStore::start() {
       report_fault(uid, *log.state().fault);
     }
     if (log.state().start.index > Index{0}) reaper_.look_at_later(uid);
+    if (log.state().life == Life::kDead || log.state().start.index > Index{0})
+      has_deleted_records_ = true;
   }
   bool recovered_damage = recovered.damaged;
   boot_epoch_ = recovered.highest_epoch.plus(1);
@@ -232,6 +234,7 @@ void ShardStore::set_life(Uid uid, Life life) {
   ready_.erase(uid);
   settled_.erase(uid);
   reaper_.on_dead(uid, gathering());
+  note_deletion();
 }
 
 void ShardStore::limit_segments(Uid uid, uint64_t bytes) {

@@ -86,6 +86,8 @@ class ShardStore final : public Store {
   void submit() override;
   void seal() override;
   void renew_journal() override { suspect_until_ = last_round(); }
+  bool has_deleted_records() const override { return has_deleted_records_; }
+  bool erase_journal(uint64_t bytes) override;
   bool lacks_journal() const override { return newest_image_ < deleted_until_; }
   std::vector<std::string> find_deleted_journal_files() override;
   bool is_ready() const override {
@@ -184,6 +186,7 @@ class ShardStore final : public Store {
   void keep_short_tail(ReplicaLog& log);
   void release_written_tail(Uid uid);
   void move_start(ReplicaLog& log, const LogStart& start);
+  void note_deletion();
   bool image_is_due() const;
   bool images_are_wanted() const;
   bool has_remnants() const;
@@ -249,6 +252,9 @@ class ShardStore final : public Store {
   uint64_t idle_polls_ = 0;
   bool sealed_ = true;  ///< nothing but seals since the last round worth protecting
   bool failed_ = false;
+  bool has_deleted_records_ = false;
+  bool is_erasing_ = false;
+  RoundNumber deleted_in_;  ///< has the latest trim or death
   struct Space {  ///< the disk's free bytes, and what had been handed to it when they were read
     uint64_t free = 0, filed = 0, unwritten = 0, journal = 0;
   };

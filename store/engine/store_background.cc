@@ -245,6 +245,27 @@ bool ShardStore::images_are_wanted() const {
   });
 }
 
+// A checkpoint that is under way, or a group commit that is not placed yet, may still write what
+// was deleted.
+bool ShardStore::erase_journal(uint64_t bytes) {
+  if (failed_) return true;
+  if (!is_erasing_) {
+    if (checkpoint_.phase() != Checkpoint::Phase::kIdle || unplaced_ || durable_ < deleted_in_)
+      return true;
+    has_deleted_records_ = false;
+    journal_.begin_erasure();
+  }
+  const Journal::Erasure erasure = journal_.erase(bytes);
+  if (erasure == Journal::Erasure::kNeedsImages && suspect_until_ <= older_image_) renew_journal();
+  is_erasing_ = erasure != Journal::Erasure::kDone;
+  return is_erasing_;
+}
+
+void ShardStore::note_deletion() {
+  has_deleted_records_ = true;
+  deleted_in_ = gathering();
+}
+
 std::vector<std::string> ShardStore::find_deleted_journal_files() {
   const Journal::Deleted deleted = journal_.find_deleted();
   if (deleted.held_rounds) deleted_until_ = suspect_until_ = last_round();

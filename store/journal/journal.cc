@@ -185,13 +185,14 @@ uint64_t Journal::file_bytes_for(uint64_t round_bytes) const {
 }
 
 Journal::File* Journal::unused_file(uint64_t bytes) const {
-  File* longest = nullptr;
+  File *longest = nullptr, *stale = nullptr;
   for (auto& file : files_) {
-    if (file->in_use) continue;
-    if (file->bytes >= bytes) return file.get();
+    if (file->in_use || is_being_erased(*file)) continue;
+    if (file->bytes >= bytes && !file->is_stale()) return file.get();
+    if (file->bytes >= bytes) stale = file.get();
     if (!longest || file->bytes > longest->bytes) longest = file.get();
   }
-  return longest;
+  return stale ? stale : longest;
 }
 
 bool Journal::has_file_for(uint64_t round_bytes, uint64_t free_bytes) const {
@@ -291,6 +292,8 @@ Result<RoundWrite> Journal::place(RoundContent& content) {
     std::move(content.payload.begin(), content.payload.end(), std::back_inserter(write.pieces));
   active_->last_round = next_;
   position_ += total;
+  if (active_->sequence >= erasure_sequence_)
+    active_->stale_from = std::max(active_->stale_from, position_);
   prewrite(write);
   header_due_ = false;
   last_ = {next_, last_.number, repeat_of(head.items)};
@@ -360,7 +363,7 @@ Journal::Deleted Journal::find_deleted() {
 // No start would find what is written there, and its space may be needed for what takes its place.
 void Journal::forget_deleted() {
   std::erase_if(files_, [this](const auto& file) {
-    if (!file->is_deleted || file.get() == active_) return false;
+    if (!file->is_deleted || file.get() == active_ || is_being_erased(*file)) return false;
     if (file.get() == before_) before_ = nullptr;
     disk_.close(file->handle);
     bytes_ -= file->bytes;
@@ -371,7 +374,7 @@ void Journal::forget_deleted() {
 void Journal::release(RoundNumber number) {
   put_aside(number);
   for (auto file = files_.begin(); file != files_.end() && possible_files() < kFewestFiles;) {
-    bool may_go = !(*file)->in_use && file->get() != active_;
+    bool may_go = !(*file)->in_use && file->get() != active_ && !is_being_erased(**file);
     if (!may_go || (*file)->bytes <= options_.file_bytes) {
       ++file;
       continue;
@@ -461,6 +464,7 @@ Result<void> Journal::begin_spare() {
 }
 
 Result<void> Journal::on_done(const DiskDone& done) {
+  if (erasing_ && done.ticket == erasing_->ticket) return on_erased(done);
   if (auto removed = removing_.extract(done.ticket)) {
     if (done.result.ok()) bytes_ -= removed.mapped();  // else the next start takes it over
     return {};

@@ -108,6 +108,17 @@ class Journal {
   /// `free_bytes` of the disk.
   bool has_file_for(uint64_t round_bytes, uint64_t free_bytes) const;
 
+  // ---- erasing: journal_erasure.cc
+  /// All that the files hold now becomes stale.
+  void begin_erasure();
+  enum class Erasure {
+    kDone,
+    kRunning,
+    kNeedsImages  ///< the stale files that are left are in use
+  };
+  /// Begins to overwrite up to `bytes` of a stale file that is not in use, on the background lane.
+  Erasure erase(uint64_t bytes);
+
   uint64_t unused_files() const;
   /// Files not in use and files that may still be created.
   uint64_t free_files() const;
@@ -136,6 +147,8 @@ class Journal {
     bool is_deleted = false;   ///< or cut short, by somebody else
     RoundNumber last_round;
     uint64_t written_to = UINT64_MAX;  ///< in a file of this process: nothing was written beyond
+    uint64_t stale_from = 0, stale_to = 0;  ///< the bytes that the running erasure must replace
+    bool is_stale() const { return stale_from < stale_to; }
   };
   /// A file is fit for use once its blocks and its name are durable: two operations.
   struct Making {
@@ -170,6 +183,8 @@ class Journal {
   uint64_t possible_files() const;
   void remove(const File& file);
   void prewrite(RoundWrite& write);
+  Result<void> on_erased(const DiskDone& done);
+  bool is_being_erased(const File& file) const { return erasing_ && erasing_->file == &file; }
   std::shared_ptr<Pages> head_memory(uint64_t bytes);
 
   Disk& disk_;
@@ -193,6 +208,12 @@ class Journal {
   LastRound last_;
   std::vector<std::shared_ptr<Pages>> heads_;  ///< memory for heads, used again
   std::shared_ptr<Pages> zeroes_;
+  struct Erasing {
+    File* file = nullptr;
+    uint64_t ticket = 0, end = 0;
+  };
+  std::optional<Erasing> erasing_;
+  uint64_t erasure_sequence_ = 0;  ///< files of an earlier use may hold stale rounds
 };
 
 }  // namespace strandlog::store

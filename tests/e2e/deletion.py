@@ -196,5 +196,19 @@ def test_fewer_replicas_keep_a_record_that_only_the_old_ones_had():
         assert k.lines("t").count(b"the-marked-record") == 3
 
 
+def test_a_deleted_value_leaves_the_disk(k):
+    def files_with(value):
+        paths = (path for path in pathlib.Path(k.data(1)).rglob("*") if path.is_file())
+        return subprocess.run(["grep", "-lsF", value, *paths], capture_output=True, check=False).stdout
+
+    k.on_cluster("topic", "create", "customers", "-c", "cleanup.policy=compact")
+    web.produce(k, "customers", b"ann:ann-4711@example.com\nbob:bob-4712@example.com\n", "-K", ":", "-z", "none")
+    web.produce(k, "customers", b"ann:\n", "-K", ":", "--tombstone")
+    assert files_with("ann-4711")
+    k.on_cluster("topic", "compact", "customers")
+    c.wait_for("no file has the value", lambda: not files_with("ann-4711"))
+    assert files_with("bob-4712")
+
+
 if __name__ == "__main__":
     cases.main(__file__)
