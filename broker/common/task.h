@@ -11,8 +11,7 @@ namespace strandlog::broker {
 /// The coroutine starts when it is called, and runs until it has to wait. Destroying the Task
 /// cancels it. At most one other coroutine may await it.
 ///
-/// A reference parameter must outlive the Task. Do not build an aggregate with braces inside a
-/// `co_await` expression: GCC 12 destroys its members twice.
+/// A reference parameter must outlive the Task.
 template <class T>
 class [[nodiscard]] Task {
  public:

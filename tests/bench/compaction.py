@@ -59,7 +59,7 @@ def measure(keys, records, value_bytes):
         load(k, keys, records, value_bytes)
         before = [p99_us(k) for _ in range(3)]
         stored, began = disk_bytes(k, 1), time.monotonic()
-        k.on_cluster("topic", "set", "t", "cleanup.policy=compact")
+        k.on_cluster("topic", "set", "t", "cleanup.policy=compact", "--yes")
         compaction = k.launch("-s", k.servers, "topic", "compact", "t", stdout=subprocess.DEVNULL)
         during = []
         while compaction.poll() is None:
@@ -101,7 +101,7 @@ def measure_under_pressure(keys, records, value_bytes, leader_seconds):
         stored = disk_bytes(k, 1)
         restart_with_free_space(k, stored // 4)
         before = [p99_us(k) for _ in range(5)]
-        k.on_cluster("topic", "set", "t", "cleanup.policy=compact", "max.compaction.lag.ms=1000")
+        k.on_cluster("topic", "set", "t", "cleanup.policy=compact", "max.compaction.lag.ms=1000", "--yes")
         began, during, changes, largest = time.monotonic(), [], 0, stored
         while not any(k.counters(broker).get("compactions_total") for broker in BROKERS):
             c.require(time.monotonic() < began + 1800, "the pass does not end")

@@ -211,7 +211,7 @@ def test_objects_of_an_excluded_topic_expire_with_its_records():
         k.on_cluster("topic", "create", "t")
         web.produce(k, "t", (b"x" * 9999 + b"\n") * 300, "-z", "none")
         c.require(objects_after_backup(), "nothing was archived")
-        k.on_cluster("topic", "set", "t", "archive.enable=false", "retention.ms=1000")
+        k.on_cluster("topic", "set", "t", "archive.enable=false", "retention.ms=1000", "--yes")
         c.wait_for("its objects have expired", lambda: not objects_after_backup())
         k.on_cluster("topic", "set", "t", "archive.enable=true", "retention.ms=-1")
         web.produce(k, "t", b"new")

@@ -45,18 +45,18 @@ def settings_of(k, topic):
 
 def test_a_change_of_retention_is_estimated_alike_by_the_command_and_the_api(k):
     filled(k, "aging", 600, "-p", "2")
-    change = ("topic", "set", "aging", "retention.ms=1")
+    change = ("topic", "set", "aging", "retention.ms=1ms")
     c.wait_for("the records are old", lambda: k.json(*change, "--dry-run")["loss"]["records"] == 600)
-    body = {"settings": {"retention.ms": "1"}, "dry_run": True}
+    body = {"settings": {"retention.ms": "1ms"}, "dry_run": True}
     c.same(web.post(k, 2, "topics/aging/settings", body)["loss"], k.json(*change, "--dry-run")["loss"])
-    holds(text(k, *change, "--dry-run"), "7d (default) -> 1ms (topic)", "about 600 records", "has no unit")
+    holds(text(k, *change, "--dry-run"), "7d (default) -> 1ms (topic)", "about 600 records")
     c.same(k.json("topic", "set", "aging", "retention.ms=1h", "--dry-run")["loss"]["records"], 0)
     c.same(k.json("topic", "set", "aging", "retention.bytes=0", "--dry-run")["loss"]["records"], 600)
     holds(text(k, "topic", "set", "aging", "cleanup.policy=compact", "--dry-run"), "compaction deletes")
     holds(text(k, "topic", "set", "aging", "retention.mss=1", "--dry-run", code=2), 'mean "retention.ms"')
-    text(k, "topic", "set", "absent", "retention.ms=1", "--dry-run", code=3)
+    text(k, "topic", "set", "absent", "retention.ms=1ms", "--dry-run", code=3)
     c.same(settings_of(k, "aging")["retention.ms"], ("604800000", "default"))
-    holds(text(k, *change), "warning: retention.ms=1 has no unit", "topic set aging --unset retention.ms")
+    holds(text(k, *change, "--yes"), "about 600 records")
 
 
 def test_an_estimate_says_what_becomes_of_the_jobs_of_a_queue(k):

@@ -25,7 +25,7 @@ def test_settings_count_without_a_restart():
     c.wait_for("longer ones are refused", refused)
     run("topic", "set", t, "--unset", "max.message.bytes", "--unset", "retention.bytes")
     c.wait_for("and taken again", lambda: not refused())
-    run("topic", "set", t, "retention.ms=1")
+    run("topic", "set", t, "retention.ms=1ms", "--yes")
     c.wait_for("old records go", lambda: start_and_end(t)[0][0] >= 2)
 
 
@@ -37,8 +37,8 @@ def test_wrong_changes_are_explained():
             (["set", t, "retention.mz=1"], 2, 'did you mean "retention.ms"'),
             (["set", t, "retention.ms=soon"], 2, "must be a number from -1"),
             (["set", t, "--unset", "retention.mz"], 2, 'did you mean "retention.ms"'),
-            (["set", t, "retention.ms=1", "--unset", "retention.ms"], 2, "twice in one request"),
-            (["set", t + "x", "retention.ms=1"], 3, f'did you mean "{t}'),
+            (["set", t, "retention.ms=1d", "--unset", "retention.ms"], 2, "twice in one request"),
+            (["set", t + "x", "retention.ms=1d"], 3, f'did you mean "{t}'),
             (["add-partitions", t], 2, "-p TOTAL is missing"),
             (["add-partitions", t, "-p", "0"], 2, "at least 1"),
             (["add-partitions", t, "-p", "1"], 6, "can only increase"),

@@ -219,7 +219,7 @@ def test_retention_bytes_shrinks_a_quiet_partition():
         create(k)
         write(k, 0, range(10 * KEYS))
         k.on_cluster("topic", "compact", "t")
-        k.on_cluster("topic", "set", "t", "cleanup.policy=compact,delete", "retention.bytes=1100000")
+        k.on_cluster("topic", "set", "t", "cleanup.policy=compact,delete", "retention.bytes=1100000", "--yes")
         c.wait_for("the partition is small", lambda: k.partitions("t")[0]["bytes"] < 4e6)
         newest = [f"{key} k{key} {value(key, 0)}" for key in range(9 * KEYS, 10 * KEYS)]
         c.require(read(k)[-KEYS:] == newest, "retention deleted too much")

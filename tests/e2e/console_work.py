@@ -112,7 +112,7 @@ def log_in(browser, k, user):
 
 
 ACTIONS = (  # page, its text, button, fields, message
-    ("topics", "Filter", "Create topic", {"topic": "fresh", "settings": "retention.ms = 5"}, "Created the"),
+    ("topics", "Filter", "Create topic", {"topic": "fresh", "settings": "retention.ms = 5d"}, "Created the"),
     ("topics/orders", "Set by", "Change", {"value": "86400000"}, "Changed retention.ms"),
     ("topics/orders/search", "found", "Produce a record", {"key": "k", "value": "third"}, "at offset 2"),
     ("groups/billing", "Committed", "Reset offsets", {"to": "offset", "offset": "1"}, "offsets are reset"),

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """No single input deletes records: not a typed number, a broker's file, a clock or an unread copy."""
 
 import glob
@@ -137,6 +137,23 @@ def test_a_clock_that_jumps_deletes_nothing_until_it_is_accepted():
         k.on_cluster("cluster", "accept-time", "--yes")
         c.wait_for("the records expire", lambda: not k.on_cluster("cat", "t", code=None).stdout)
         assert k.json("cluster", "info")["expiry_waits"] == []
+
+
+def test_the_wait_for_a_jump_continues_across_short_runs():
+    def remaining_ms():
+        return sum(wait["remaining_ms"] for wait in k.json("cluster", "info")["expiry_waits"])
+
+    with Daemons() as k:
+        start_at(k, "+0", "--clock.jump.wait=20s")
+        filled(k, "t", 10)
+        start_at(k, "+8d", "--clock.jump.wait=20s")
+        c.wait_for("the broker waits", remaining_ms)
+        c.wait_for("half of the wait is over", lambda: remaining_ms() <= 10_000)
+        start_at(k, "+9d", "--clock.jump.wait=20s")
+        c.wait_for("the records expire", lambda: not k.on_cluster("cat", "t", code=None).stdout)
+        # The clock has moved by the smallest lead of a wait that began on day 8.
+        waits = c.wait_for("it waits for day 9", lambda: k.json("cluster", "info")["expiry_waits"])
+        assert waits[0]["jump_ms"] == pytest.approx(86_400_000, abs=60_000)
 
 
 def corrupt(k, broker, value):

@@ -95,7 +95,7 @@ def test_a_search_finds_each_match_once_and_in_order():
         ):
             wanted = [one["timestamp"] for one in reversed(records) if matches(one)]
             c.require(search(k, **body) == wanted, f"{body} finds other records")
-        k.on_cluster("topic", "set", "t", "cleanup.policy=compact")
+        k.on_cluster("topic", "set", "t", "cleanup.policy=compact", "--yes")
         k.on_cluster("topic", "compact", "t")
         latest = {one["key"]: one["timestamp"] for one in records}
         c.require(search(k) == sorted(latest.values(), reverse=True), "the compacted records differ")

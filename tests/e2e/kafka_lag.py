@@ -43,7 +43,7 @@ def test_markers_do_not_count_and_uncommitted_partitions_do():
         wait_healthy(k)
         require_counts(k, 501, 503)
         k.on_cluster("offsets", "set", "g", "t", "-p", "0", "--to", "end", "--yes")
-        k.on_cluster("topic", "set", "t", "cleanup.policy=compact")
+        k.on_cluster("topic", "set", "t", "cleanup.policy=compact", "--yes")
         k.on_cluster("topic", "compact", "t")
         require_counts(k, 1, 4)
 

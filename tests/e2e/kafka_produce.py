@@ -64,7 +64,7 @@ def test_a_value_of_64_mib_survives_compaction_and_a_rebuild():
     value = os.urandom(32 << 20).hex().encode()
     with c.Cluster(3, {"memory.budget": "1GiB"}) as k:
         k.on_cluster("topic", "create", "t")
-        k.on_cluster("topic", "set", "t", "max.message.bytes=100000000", "cleanup.policy=compact")
+        k.on_cluster("topic", "set", "t", "max.message.bytes=100000000", "cleanup.policy=compact", "--yes")
         for data, key in ((b"old", "a"), (value, "a"), (b"last", "b")):
             send_file(k, data, key)
         k.on_cluster("topic", "compact", "t")

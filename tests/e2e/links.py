@@ -42,7 +42,7 @@ def refuses_every_change(k, topic):
     producer.flush(c.DEADLINE)
     c.require(errors[0], "a copy has taken a record")
     producer.abort_transaction(c.DEADLINE)
-    says(k, "read-only copy", "topic", "set", topic, "retention.ms=1", code=CONFLICT)
+    says(k, "read-only copy", "topic", "set", topic, "retention.ms=1d", code=CONFLICT)
     says(k, "read-only copy", "topic", "add-partitions", topic, "-p", "9", code=CONFLICT)
     says(k, "read-only copy", "topic", "trim", topic, "--before=1", "--yes", code=5)
     says(k, "only a link", "topic", "set", topic, "link.id=1", code=2)

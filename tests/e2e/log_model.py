@@ -72,7 +72,7 @@ class Log:
         return self
 
     def compact(self, *superseded):
-        self.k.on_cluster("topic", "set", self.name, "cleanup.policy=compact")
+        self.k.on_cluster("topic", "set", self.name, "cleanup.policy=compact", "--yes")
         self.k.on_cluster("topic", "compact", self.name)
         for value in superseded:
             del self.offsets[value]

@@ -121,7 +121,7 @@ def test_unfinished_jobs_hold_retention_by_age_but_not_by_size():
         same(work(k, "other"), [b"row"])
         c.wait_for("the finished job has expired", lambda: not k.on_cluster("cat", "q").stdout)
 
-        k.on_cluster("topic", "set", "q", "retention.bytes=300000")
+        k.on_cluster("topic", "set", "q", "retention.bytes=300000", "--yes")
         for _ in range(8):
             web.produce(k, "q", os.urandom(100_000).hex().encode(), "-z", "none")
         await_condition(k, 'has deleted unfinished jobs of queue "q"')

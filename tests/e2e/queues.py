@@ -135,7 +135,7 @@ def test_a_dead_job_waits_for_its_topic_and_needs_no_room_for_its_copy():
         same(worker.wait(c.DEADLINE), 0)
         same(k.on_cluster("cat", "dead").stdout.split(), [b"small"])
         k.tells(1, "dead-letter-too-large")
-        k.on_cluster("topic", "set", "q", "cleanup.policy=compact,delete", "max.message.bytes=10000")
+        k.on_cluster("topic", "set", "q", "cleanup.policy=compact,delete", "max.message.bytes=10000", "--yes")
         k.on_cluster("queue", "redrive", "q")
         same(work(k, "q"), [large, b"small"])
 
@@ -158,7 +158,7 @@ def test_expired_jobs_return_from_their_letters_one_by_one():
             return list(json.loads(done.stdout).values())
 
         same([redrive("letterless", 7), redrive("letterless", 0)], [[0, 4, 0], [0, 0, 0]])
-        k.on_cluster("topic", "set", "q", "cleanup.policy=compact")
+        k.on_cluster("topic", "set", "q", "cleanup.policy=compact", "--yes")
         k.on_cluster("queue", "redrive", "q", code=6)
         k.on_cluster("topic", "set", "q", "cleanup.policy=delete", "max.message.bytes=10000")
         same(redrive("q", 7), [2, 0, 1])

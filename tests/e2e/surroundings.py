@@ -141,7 +141,7 @@ def test_deleted_partitions_free_their_memory():
 
 def test_small_retention_bytes_frees_space():
     with one_broker("--retention.check.interval", "200ms") as k:
-        k.on_cluster("topic", "set", "t", "retention.bytes=1MiB")
+        k.on_cluster("topic", "set", "t", "retention.bytes=1MiB", "--yes")
         k.produce("t", (b"x" * 999 + b"\n") * 20_000, "-z", "none")
 
         def kept():  # a consumer would report a gap if retention overtook it

@@ -117,7 +117,7 @@ def test_opens_and_works_with_a_dead_broker(name):
         k.open(1, 3)
         k.await_service()
         k.check()
-        k.on_cluster("topic", "set", "early", "retention.ms=1s")
+        k.on_cluster("topic", "set", "early", "retention.ms=1s", "--yes")
         c.wait_for("records expire", lambda: k.partitions("early")[0]["start"] > 200)
         assert k.levels() == {FLOOR}
 

@@ -199,7 +199,7 @@ def add_unfinished_pass(k, programs):
         programs=programs,
     )
     k.wait_healthy()
-    k.on_cluster("topic", "set", "steps", "cleanup.policy=compact", "max.compaction.lag.ms=1")
+    k.on_cluster("topic", "set", "steps", "cleanup.policy=compact", "max.compaction.lag.ms=1", "--yes")
     c.wait_for("four steps are taken", lambda: k.counters(1).get("compaction_steps_total", 0) >= 4)
     c.require(k.counters(1).get("compactions_total", 0) == 0, "the pass has ended")
 
@@ -432,8 +432,8 @@ def check_link_owners(k, appended):
 def finish_copied_work(k):
     """The finished job does not run again, and retention waits for the group."""
     assert work_until(k, "copied", b"waiting") == [b"waiting"]
-    k.on_cluster("topic", "set", "held", "retention.ms=1")
-    k.on_cluster("topic", "create", "unheld", "--config=retention.ms=1")
+    k.on_cluster("topic", "set", "held", "retention.ms=1ms", "--yes")
+    k.on_cluster("topic", "create", "unheld", "--config=retention.ms=1ms")
     for end in (1, 2):  # so a whole pass of retention has seen the config of held
         k.produce("unheld", b"expires")
         c.wait_for("retention runs", lambda end=end: k.partitions("unheld")[0]["start"] == end)

@@ -189,6 +189,50 @@ def test_the_new_command_begins_no_forced_recovery_on_too_old_brokers():
         assert is_ready()
 
 
+def test_an_upgrade_keeps_what_any_broker_would_have_kept():
+    """Only broker 1 keeps records for ever, and it leads for as long as the others run the old version."""
+
+    def start(broker, programs, *settings):
+        if broker in k.processes:
+            k.stop(broker)
+        retention = "--retention.ms=-1" if broker == 1 else "--retention.ms=1s"
+        # An old broker would delete the records as soon as it led.
+        interval = "1h" if programs == OLD else "100ms"
+        k.start(broker, retention, f"--retention.check.interval={interval}", *settings, programs=programs)
+
+    def check_as_leader(broker):
+        c.wait_for(
+            f"broker {broker} leads",
+            lambda: k.run_new(1, "partition", "transfer-leader", "t/0", "--to", str(broker)).returncode == 0,
+        )
+        k.on_cluster("topic", "create", "marker", "--if-not-exists", "-r", "3", "-c", "retention.ms=1s")
+        k.on_cluster("partition", "transfer-leader", "marker/0", "--to", str(broker))
+        k.produce("marker", b"expires\n")
+        c.wait_for("retention has run", lambda: not k.on_cluster("cat", "marker", code=None).stdout)
+        assert k.lines("t") == [b"kept"]
+
+    with OldClient(3) as k:
+        for broker in BROKERS:
+            start(broker, OLD)
+        k.initialize()
+        k.on_cluster("topic", "create", "t", "-r", "3")
+        k.on_cluster("partition", "transfer-leader", "t/0", "--to", "1")
+        k.produce("t", b"kept\n")
+        for broker in (2, 3, 1):
+            start(broker, c.BIN, "--feature.level.max=23")
+            c.wait_for("the broker is ready", lambda broker=broker: k.state(broker) == "ready")
+            check_as_leader(broker)
+        for broker in BROKERS:
+            start(broker, c.BIN)
+            c.wait_for("the broker is ready", lambda broker=broker: k.state(broker) == "ready")
+        c.wait_for("the level rises", lambda: k.levels()[1] == 24)
+        for broker in BROKERS:
+            check_as_leader(broker)
+        assert "sets retention.ms to 1000" in c.wait_for(
+            "health names the difference", lambda: (done := k.run_new(1, "health")).returncode == 11 and done.stdout
+        )
+
+
 def compact_with_each_leader(k):
     """Every version continues the compacted prefix that the others wrote."""
     for broker in BROKERS:
