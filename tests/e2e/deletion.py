@@ -38,8 +38,8 @@ def values(k, topic):
 
 def test_a_tiny_retention_needs_a_unit(k, tmp_path):
     filled(k, "typed", 10)
-    topics, config = tmp_path / "topics.ini", tmp_path / "broker.conf"
-    topics.write_text("[typed]\nretention.ms = 999\n")
+    topics, config = tmp_path / "topics.yaml", tmp_path / "broker.conf"
+    topics.write_text("topics:\n  - name: typed\n    settings:\n      retention.ms: 999\n")
     for words in (
         ("topic", "set", "typed", "retention.ms=7", "--yes"),
         ("topic", "create", "other", "-c", "Retention.ms= 1"),
@@ -50,7 +50,9 @@ def test_a_tiny_retention_needs_a_unit(k, tmp_path):
     web.post(k, 1, "topics/typed/settings", {"settings": {"retention.ms": 7}}, status=400)
     for value, code in (("168", 2), ("168h", 0), ("168ms", 0), ("0", 0), ("-1", 0), ("1000", 0)):
         config.write_text(f"broker.id = 1\ndata.dir = {tmp_path}/data\nretention.ms = {value}\n")
-        done = subprocess.run([f"{c.BIN}/strandlogd", "--config", config, "--check-config"], capture_output=True, check=False)
+        done = subprocess.run(
+            [f"{c.BIN}/strandlogd", "--config", config, "--check-config"], capture_output=True, check=False
+        )
         assert (done.returncode, b"broker.conf:3" in done.stderr) == (code, code == 2)
     assert len(values(k, "typed")) == 10
 
@@ -58,7 +60,10 @@ def test_a_tiny_retention_needs_a_unit(k, tmp_path):
 def test_topic_set_needs_yes_for_a_loss(k):
     filled(k, "aging", 10)
     k.on_cluster("topic", "set", "aging", "retention.ms=1h")
-    for change, loss in (("retention.ms=0", "about 10 records"), ("cleanup.policy=compact", "compaction deletes")):
+    for change, loss in (
+        ("retention.ms=0", "about 10 records"),
+        ("cleanup.policy=compact", "compaction deletes"),
+    ):
         assert loss in text(k, "topic", "set", "aging", change, code=2)
     assert k.json("topic", "describe", "aging")["settings"] == {"retention.ms": "3600000"}
     k.on_cluster("topic", "set", "aging", "retention.ms=0", "--yes")
@@ -83,7 +88,9 @@ def test_a_trim_is_exact_within_a_batch(k):
 
 def retention_on(k, broker):
     done = k.run("-s", k.server(broker), "topic", "describe", "t", "-o", "json")
-    return next(one["value"] for one in json.loads(done.stdout)["effective_settings"] if one["name"] == "retention.ms")
+    return next(
+        one["value"] for one in json.loads(done.stdout)["effective_settings"] if one["name"] == "retention.ms"
+    )
 
 
 def test_a_file_changes_the_retention_only_if_all_files_agree():
@@ -100,7 +107,9 @@ def test_a_file_changes_the_retention_only_if_all_files_agree():
         filled(k, "t", 60, "-p", "6")
         start(2, "--retention.ms=0")
         start(3)
-        c.wait_for("health names it", lambda: "broker 2 sets retention.ms to 0" in text(k, "health", code=None))
+        c.wait_for(
+            "health names it", lambda: f"{k.server(2)} sets retention.ms to 0" in text(k, "health", code=None)
+        )
         k.on_cluster("partition", "transfer-leader", "t/0", "--to", "2")
         assert [retention_on(k, broker) for broker in (1, 2, 3)] == ["-1"] * 3
         start(1, "--retention.ms=0")
@@ -219,7 +228,9 @@ def test_a_deleted_value_leaves_the_disk(k):
         return subprocess.run(["grep", "-lsF", value, *paths], capture_output=True, check=False).stdout
 
     k.on_cluster("topic", "create", "customers", "-c", "cleanup.policy=compact")
-    web.produce(k, "customers", b"ann:ann-4711@example.com\nbob:bob-4712@example.com\n", "-K", ":", "-z", "none")
+    web.produce(
+        k, "customers", b"ann:ann-4711@example.com\nbob:bob-4712@example.com\n", "-K", ":", "-z", "none"
+    )
     web.produce(k, "customers", b"ann:\n", "-K", ":", "--tombstone")
     assert files_with("ann-4711")
     k.on_cluster("topic", "compact", "customers")

@@ -229,7 +229,8 @@ def test_an_upgrade_keeps_what_any_broker_would_have_kept():
         for broker in BROKERS:
             check_as_leader(broker)
         assert "sets retention.ms to 1000" in c.wait_for(
-            "health names the difference", lambda: (done := k.run_new(1, "health")).returncode == 11 and done.stdout
+            "health names the difference",
+            lambda: (done := k.run_new(1, "health")).returncode == 11 and done.stdout,
         )
 
 

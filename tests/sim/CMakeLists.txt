@@ -81,6 +81,7 @@ strandlog_test(sim_test
     coordinator_test.cc
     cpu_limit_test.cc
     damage_test.cc
+    deletion_test.cc
     effects_test.cc
     ends_test.cc
     feature_levels_test.cc

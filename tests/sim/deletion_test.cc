@@ -1,0 +1,130 @@
+// No single input deletes: not a broker's file (I60), a clock (I61) or an unread copy (I62).
+#include <gtest/gtest.h>
+
+#include <array>
+
+#include "tests/sim/story.h"
+
+namespace strandlog::sim {
+namespace {
+
+constexpr int kRecordsPerSend = 20;
+
+Offset log_start_of(Story& story, int partition) {
+  return story.replica(story.leader(partition), partition).start.offset;
+}
+
+std::vector<std::string> brokers_have_different_files() {
+  const auto file = [](int64_t retention_ms, bool has_line) {
+    return wire::LifetimeReport{{.retention_ms = retention_ms, .clock_wait_ms = 0},
+                                has_line ? 1U : 0U};
+  };
+  broker::BrokerConfig config = Story::small_files();
+  config.own_lifetimes = file(-1, true);
+  Story story(3, config);
+  const auto restart_with = [&](size_t number, const wire::LifetimeReport& report) {
+    story.kill(number);
+    story.cluster.broker(number).next_config().own_lifetimes = report;
+    story.start(number);
+    story.wait_ms(3000);
+  };
+  story.send(0, kRecordsPerSend);
+  for (const size_t number : {1, 2, 3}) {
+    restart_with(number, file(1000, number != 3));
+    story.make_leader(number, 0);
+    story.wait_ms(15'000);
+    story.expect(log_start_of(story, 0) == Offset{}, "I60: not all files agree on this deletion");
+  }
+  restart_with(3, file(1000, true));
+  story.expect_soon([&] { return log_start_of(story, 0) == Offset{kRecordsPerSend}; },
+                    "I60: all files agree, but nothing expires");
+  return story.cluster.violations();
+}
+
+TEST(Deletion, NeedsTheFilesOfAllBrokers) { tell(brokers_have_different_files); }
+
+/// Partition 0 is written before all clocks step for half of the wait, and partition 1 meanwhile.
+std::vector<std::string> all_clocks_step(int64_t step_ms, bool restarts) {
+  constexpr int64_t kJumpWaitMs = 120'000, kKeptMs = 200'000;
+  broker::BrokerConfig config = Story::small_files();
+  config.own_lifetimes.values = {.retention_ms = kKeptMs, .clock_wait_ms = kJumpWaitMs};
+  Story story(3, config);
+  // The schedule is the true clock.
+  std::array<Time, 2> due;
+  const auto write = [&](int partition) {
+    due.at(static_cast<size_t>(partition)) = story.cluster.schedule().now().plus_ms(kKeptMs);
+    story.send(partition, kRecordsPerSend);
+  };
+  const auto watch = [&](int64_t ms, int partitions) {
+    for (; ms > 0; ms -= 2000) {
+      story.wait_ms(2000);
+      for (int partition = 0; partition < partitions; ++partition) {
+        story.expect(log_start_of(story, partition) == Offset{} ||
+                         story.cluster.schedule().now() >= due.at(static_cast<size_t>(partition)),
+                     "I61: records were deleted early");
+      }
+    }
+  };
+  const auto set_clocks = [&](int64_t offset_ms) {
+    for (const size_t number : {1, 2, 3}) {
+      if (restarts) story.kill(number);
+      story.cluster.broker(number).set_wall_offset(offset_ms);
+    }
+    for (const size_t number : {1, 2, 3}) {
+      if (restarts) story.start(number);
+    }
+  };
+  write(0);
+  set_clocks(step_ms);
+  watch(kJumpWaitMs / 4, 1);
+  write(1);
+  watch(kJumpWaitMs / 4, 2);
+  set_clocks(0);
+  watch(kKeptMs + kJumpWaitMs + 30'000, 2);
+  story.expect(log_start_of(story, 0) == Offset{kRecordsPerSend}, "I61: due records were kept");
+  // A record is due by its stored append time, which a step ahead has put into the future.
+  story.expect(log_start_of(story, 1) == Offset{step_ms > 0 ? 0U : kRecordsPerSend},
+               "I61: records did not expire by their append time");
+  return story.cluster.violations();
+}
+
+TEST(Deletion, IgnoresAShortStepOfAllClocks) {
+  constexpr int64_t kStepMs = int64_t{8} * 86'400'000;
+  for (const int64_t step_ms : {kStepMs, -kStepMs}) {
+    for (const bool restarts : {false, true}) {
+      SCOPED_TRACE(std::to_string(step_ms) + (restarts ? " ms, with restarts" : " ms"));
+      tell([&] { return all_clocks_step(step_ms, restarts); });
+    }
+  }
+}
+
+std::vector<std::string> only_one_replica_is_good(size_t good) {
+  Story story;
+  story.send(0, 6 * kRecordsPerSend);
+  story.wait_ms(3000);
+  for (const size_t number : {1, 2, 3}) {
+    if (number != good) story.disk(number).flip(story.segment(number, 0), 5000);
+  }
+  client::AdminCore admin = story.cluster.admin();
+  story.expect(admin.set_replication("t", 1).ok(), "the replication factor is refused");
+  story.expect_soon(
+      [&] {
+        const auto topic = admin.describe_topic("t");
+        return topic.ok() && topic->partitions.at(0).replicas.size() == 1;
+      },
+      "the old replicas stay");
+  if (!story.cluster.violations().empty()) return story.cluster.violations();
+  story.read();
+  story.expect(story.cluster.violations().empty(), "I62: the only good copy was deleted");
+  return story.cluster.violations();
+}
+
+TEST(Deletion, KeepsTheOnlyGoodCopy) {
+  for (const size_t good : {1, 2, 3}) {
+    SCOPED_TRACE(good);
+    tell([&] { return only_one_replica_is_good(good); });
+  }
+}
+
+}  // namespace
+}  // namespace strandlog::sim
