@@ -13,11 +13,17 @@ namespace {
 // Three numbers of 8 bytes, in the order of ExpiryClock::State.
 constexpr const char* kExpiryClockNote = "expiry-clock";
 constexpr size_t kExpiryClockBytes = 24;
-constexpr int64_t kSaveClockMs = 60'000, kSaveWaitMs = 5000;
+constexpr int64_t kSaveClockMs = 5000, kSaveStepMs = 60'000;
 // Until then, a broker that has just started may take the time of the others.
 constexpr int64_t kQuietWaitMs = 3000;
 
 uint64_t whole_seconds(int64_t ms) { return static_cast<uint64_t>((ms + 999) / 1000); }
+int64_t newest_append_ms(const store::Store& store) {
+  int64_t newest_ms = 0;
+  for (const auto& [uid, log] : store.replicas())
+    newest_ms = std::max(newest_ms, log.last_append_time_ms);
+  return newest_ms;
+}
 
 }  // namespace
 
@@ -29,9 +35,8 @@ ExpiryClock::State ExpiryClockKeeper::stored_state() const {
     };
     return {number(0), number(8), number(16)};
   }
-  int64_t newest_ms = founding_.document()->created_ms;
-  for (const auto& [uid, log] : context_.store.replicas())
-    newest_ms = std::max(newest_ms, log.last_append_time_ms);
+  const int64_t newest_ms =
+      std::max(founding_.document()->created_ms, newest_append_ms(context_.store));
   return {std::min(newest_ms, context_.turn.wall_ms)};
 }
 
@@ -41,8 +46,16 @@ void ExpiryClockKeeper::tick() {
   ExpiryClock& clock = turn.expiry_clock;
   if (!clock.state()) clock.start(stored_state());
   const int64_t since_ms = (turn.now.us - saved_at_.us) / 1000;
-  const bool has_moved = std::abs(clock.state()->time_ms - saved_ms_ - since_ms) > kSaveClockMs;
-  if (has_moved || since_ms >= (clock.remaining_wait_ms() > 0 ? kSaveWaitMs : kSaveClockMs)) save();
+  if (std::abs(clock.state()->time_ms - saved_ms_ - since_ms) > kSaveStepMs) {
+    save();
+  } else if (since_ms >= kSaveClockMs) {
+    // An idle broker writes nothing. After a crash, its old time only delays expiry.
+    if (clock.remaining_wait_ms() > 0 ||
+        newest_append_ms(context_.store) >= turn.wall_ms - since_ms)
+      save();
+    saved_at_ = turn.now;
+    saved_ms_ = clock.state()->time_ms;
+  }
   report();
 }
 

@@ -48,6 +48,8 @@ HealthFacts facts_of(const HealthFindings& findings, HealthScope scope) {
         if (is_narrow && runbook.ends_with("#a-limit-is-reached")) continue;
         // Nor does the placement of the catalog.
         if (is_narrow && name == "catalog-in-one-rack") continue;
+        // Nor does a disagreement about retention, which a rolling restart may be about to end.
+        if (is_narrow && (name == "retention-differs" || name == "retention-unknown")) continue;
         // Neither do an application's failing jobs, or another cluster.
         if (is_narrow && (name.starts_with("queue-") || name.starts_with("link-"))) continue;
         reported.conditions.push_back({name, cause, runbook});

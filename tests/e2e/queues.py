@@ -130,7 +130,7 @@ def test_a_dead_job_waits_for_its_topic_and_needs_no_room_for_its_copy():
         web.produce(k, "q", large + b"\nsmall\n")
         worker = k.launch("-s", k.servers, "queue", "work", "q", "-q", "--until-empty", "--", "false")
         k.tells(1, "dead-letter-failed")
-        k.on_cluster("queue", "delete", "q", code=6)
+        k.on_cluster("queue", "delete", "q", "--yes", code=6)
         k.on_cluster("topic", "create", "dead", "--config=max.message.bytes=10000")
         same(worker.wait(c.DEADLINE), 0)
         same(k.on_cluster("cat", "dead").stdout.split(), [b"small"])
@@ -238,7 +238,7 @@ def test_the_redrive_position_outlives_other_groups():
 
         c.wait_for("a younger group has expired", lambda: b"younger" not in groups())
         same(k.json("queue", "redrive", "q")["redriven"], 0)
-        k.on_cluster("queue", "delete", "q")
+        k.on_cluster("queue", "delete", "q", "--yes")
         c.wait_for("the position has expired", lambda: b"q.redrive" not in groups())
 
 
@@ -337,7 +337,7 @@ def test_mistakes_change_nothing():
             k.on_cluster("queue", *words.split(), code=code)
         same(k.on_cluster("queue", "list", "-o", "names").stdout, b"q\n")
         same(work(k, "q"), [b"$(job)"])
-        k.on_cluster("queue", "delete", "q")
+        k.on_cluster("queue", "delete", "q", "--yes")
         same(k.json("queue", "create", "q", "--topic=q", "--from=start")["waiting"], 1)
         same(work(k, "q", "true", "-o", "jsonl"), [b'{"succeeded":1,"failed":0}'])
 

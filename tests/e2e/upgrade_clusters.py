@@ -118,6 +118,8 @@ def test_opens_and_works_with_a_dead_broker(name):
         k.await_service()
         k.check()
         k.on_cluster("topic", "set", "early", "retention.ms=1s", "--yes")
+        # The fixture's age is a downtime. The dead broker makes this exit 7.
+        k.on_cluster("cluster", "accept-time", "--yes", code=7)
         c.wait_for("records expire", lambda: k.partitions("early")[0]["start"] > 200)
         assert k.levels() == {FLOOR}
 

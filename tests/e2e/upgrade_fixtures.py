@@ -605,7 +605,8 @@ def test_opens(path):
         if level >= 13:
             flags = ["--archive.url=file://" + shutil.copytree(f"{k.data(1)}/archive", k.path("archive"))]
         if level >= 21:
-            flags.append("--retention.check.interval=200ms")
+            # The fixture's age is a downtime, after which expiry would wait for an hour.
+            flags += ["--retention.check.interval=200ms", "--clock.jump.wait=0"]
         for appended in (0, 1):  # the second start reads what the first one wrote
             start(k, *flags)
             k.wait_healthy()

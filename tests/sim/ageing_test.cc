@@ -62,7 +62,9 @@ TEST(Ageing, CommitsCostNoRecordsUnderABudget) {
 }
 
 TEST(Ageing, ATrickleExpiresOnDefaultSettings) {
-  Story story(1, broker::BrokerConfig());
+  broker::BrokerConfig config;
+  config.own_lifetimes.values.clock_wait_ms = 0;  // the steps of the clock stand for days that pass
+  Story story(1, config);
   for (int64_t day = 0; day <= 40; day += 5) {
     set_days(story, day);
     story.send(0, 1);

@@ -35,6 +35,7 @@ TEST(BrokerSettings, EachRowHasAFieldOfItsOwnThatHoldsItsRange) {
     const int64_t value = is_flag ? 1 - changed.use.get({}) : changed.option.max;
     BrokerConfig config;
     changed.use.set(config, value);
+    config.lifetimes = config.own_lifetimes.values;  // as a single broker does
     for (const BrokerSetting& read : broker_settings()) {
       if (!read.use.get) continue;
       EXPECT_EQ(read.use.get(config), &read == &changed ? value : read.use.get({}));

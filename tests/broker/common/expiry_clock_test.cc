@@ -1,3 +1,4 @@
+// When the expiry clock believes a jump of the wall clock.
 #include "broker/common/expiry_clock.h"
 
 #include <gtest/gtest.h>

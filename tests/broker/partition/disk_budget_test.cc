@@ -156,6 +156,7 @@ TEST_F(DiskBudget, WaitsForTheBalancerWhileAnotherBrokerHasRoom) {
 }
 
 TEST_F(DiskBudget, WaitsForACurrentCatalogAfterARestart) {
+  broker_state_.is_registered = false;
   config_.disk_budget /= 2;
   config_.balance.is_enabled = true;
   for (const auto& [id, broker] : catalog_.brokers()) health_.set_space(id, {});
