@@ -19,6 +19,7 @@ NAMES = (
     r"^symbol .*?(\w+)(?:\[abi:\w+\])?\(",
     r"^columns .*\| (.+) \(table",
     r"column \d+ is (.+)",
+    r"^strandlogd flag --(\w+\.[\w.]+)",  # the manual shows it as a setting
     r"^(?:command [^:]+:|\w+ flag)(?: -\w,)? (--[\w-]+)",
     r"^(?:topic config|group config|\w+) ([^:]+)",
 )
@@ -27,7 +28,7 @@ NAMES = (
 def without_upgrade_step(lines, manual, changes):
     def shows(text, line):
         name = next(found[1] for pattern in NAMES if (found := re.search(pattern, line)))
-        return re.search(rf"(?<![\w-]){re.escape(name)}(?![\w-])", text)
+        return re.search(rf"(?<![\w-])(strandlog_)?{re.escape(name)}(?![\w-])", text)
 
     return sorted(line for line in lines if shows(manual, line) and not shows(changes, line))
 
