@@ -201,24 +201,36 @@ Result<Exit> show_status(Invocation& invocation) {
   return Exit::kDone;
 }
 
+/// A broker that cannot rebuild its catalog lists no brokers. Its status says why.
+void add_servers(const Invocation& invocation, client::Admin& admin, HealthFindings& findings) {
+  for (const std::string& server : invocation.servers) {
+    const auto status = admin.broker_status(server);
+    if (status.ok() && findings.statuses.emplace(status->broker, status).second)
+      findings.cluster.brokers.push_back({status->broker, server, status->store, true});
+  }
+}
+
 /// `if_stop`: what it would be without this broker.
-Result<Health> measure(client::Admin& admin, const std::optional<int32_t>& if_stop) {
+Result<Health> measure(const Invocation& invocation, client::Admin& admin,
+                       const std::optional<int32_t>& if_stop) {
   if (if_stop) TRY(lift(admin.describe_broker(*if_stop)));
   client::AdminHealthSource source(
       admin, [](int64_t ms) { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); });
-  ASSIGN(const HealthFindings findings, lift(survey_health(source, if_stop)));
+  ASSIGN(HealthFindings findings, lift(survey_health(source, if_stop)));
+  if (findings.cluster.brokers.empty()) add_servers(invocation, admin, findings);
   return judge(findings);
 }
 
 /// A broker may not have heard yet of a leader elected just now: bad news is looked at again.
-Result<Health> measure_with_care(client::Admin& admin, const std::optional<int32_t>& if_stop) {
+Result<Health> measure_with_care(const Invocation& invocation, client::Admin& admin,
+                                 const std::optional<int32_t>& if_stop) {
   constexpr int kLooks = 3;
   constexpr std::chrono::milliseconds kBetween{300};
-  auto measured = measure(admin, if_stop);
+  auto measured = measure(invocation, admin, if_stop);
   for (int looks = 1; looks < kLooks && measured.ok() && !interrupted(); ++looks) {
     if (measured->exit != Exit::kUnavailable) break;
     std::this_thread::sleep_for(kBetween);
-    measured = measure(admin, if_stop);
+    measured = measure(invocation, admin, if_stop);
   }
   return measured;
 }
@@ -264,7 +276,7 @@ Result<Exit> health(Invocation& invocation) {
 
 Result<Health> measure_health(const Invocation& invocation, client::Admin& admin,
                               std::optional<int32_t> if_stop) {
-  auto measured = measure_with_care(admin, if_stop);
+  auto measured = measure_with_care(invocation, admin, if_stop);
   if (measured.ok()) return measured;
   if (exit_of(measured.error().code) != Exit::kUnreachable || !any_answers(invocation, admin))
     return explained(invocation, measured.error());
