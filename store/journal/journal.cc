@@ -132,7 +132,7 @@ Result<void> Journal::make_header_sure() {
 Result<std::unique_ptr<Journal::File>> Journal::open_file(uint64_t bytes) {
   auto file = std::make_unique<File>();
   file->path = path_of(next_name_);
-  file->written_to = 0;
+  file->written_to = file->used_to = 0;
   file->bytes = page_up(std::max(bytes, options_.file_bytes));
   auto handle = disk_.open(file->path, OpenMode::kWriteDirect);
   if (!handle.ok() && lacks_directory()) handle = open_in_new_directory(file->path);
@@ -292,6 +292,8 @@ Result<RoundWrite> Journal::place(RoundContent& content) {
     std::move(content.payload.begin(), content.payload.end(), std::back_inserter(write.pieces));
   active_->last_round = next_;
   position_ += total;
+  active_->used_to = std::max(active_->used_to, position_);
+  active_->is_erased_whole = false;
   if (active_->sequence >= erasure_sequence_)
     active_->stale_from = std::max(active_->stale_from, position_);
   prewrite(write);

@@ -147,6 +147,8 @@ class Journal {
     bool is_deleted = false;   ///< or cut short, by somebody else
     RoundNumber last_round;
     uint64_t written_to = UINT64_MAX;  ///< in a file of this process: nothing was written beyond
+    uint64_t used_to = UINT64_MAX;     ///< beyond this, it has only zeroes
+    bool is_erased_whole = false;  ///< the erasure began at its start, and it was not used since
     uint64_t stale_from = 0, stale_to = 0;  ///< the bytes that the running erasure must replace
     bool is_stale() const { return stale_from < stale_to; }
   };

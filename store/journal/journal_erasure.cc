@@ -11,7 +11,7 @@ void Journal::begin_erasure() {
   erasure_sequence_ = next_sequence_;
   for (const auto& file : files_) {
     file->stale_from = 0;
-    file->stale_to = file.get() == active_ ? file->bytes : std::min(file->written_to, file->bytes);
+    file->stale_to = std::min(file->used_to, file->bytes);
   }
   if (erasing_) erasing_->end = 0;
 }
@@ -29,6 +29,11 @@ Journal::Erasure Journal::erase(uint64_t bytes) {
   File& file = **next;
   // The header goes first and alone. A start then ignores the file, instead of finding holes in it.
   const uint64_t from = file.stale_from;
+  if (from == 0) {
+    // It may have been active since. With those bytes gone too, later erasures can skip the file.
+    file.stale_to = std::min(file.used_to, file.bytes);
+    file.is_erased_whole = true;
+  }
   const uint64_t end =
       from == 0 ? kJournalHeaderBytes : std::min(from + page_up(bytes), page_up(file.stale_to));
   const auto zeroes = std::make_shared<Pages>(end - from);
@@ -49,6 +54,7 @@ Result<void> Journal::on_erased(const DiskDone& done) {
   const Erasing erased = std::exchange(erasing_, std::nullopt).value_or(Erasing{});
   if (!done.result.ok()) return done.result.error();
   erased.file->stale_from = erased.end;
+  if (erased.file->is_erased_whole && !erased.file->is_stale()) erased.file->used_to = 0;
   return {};
 }
 

@@ -31,6 +31,37 @@ TEST(StoreJournal, ThatIsRenewedNeedsNothingOfWhatItHeld) {
   expect_whole_after_a_start(f);
 }
 
+/// Erases one page per step, for at most `max_steps`. Returns the steps that it took.
+int erase_in_steps(FilledStore& f, int max_steps = 100'000) {
+  int steps = 0;
+  for (; steps < max_steps && f.store().erase_journal(kPageBytes); ++steps) {
+    f.modelled.poll();
+    EXPECT_TRUE(f.modelled.settle());
+  }
+  return steps;
+}
+
+TEST(StoreJournal, IsErasedOnlyWhereItWasWrittenSinceTheLastErasure) {
+  FilledStore f;
+  const int first = erase_in_steps(f);
+  ASSERT_LT(first, 100'000);
+  erase_in_steps(f);
+  EXPECT_LT(erase_in_steps(f), first / 3);
+  expect_whole_after_a_start(f);
+}
+
+TEST(StoreJournal, OpensWholeAfterAPowerCutAtAnyStepOfAnErasure) {
+  FilledStore f;
+  for (bool is_erasing = true; is_erasing;) {
+    is_erasing = erase_in_steps(f, 1) == 1;
+    FakeDisk disk = f.disk;
+    disk.lose_unflushed();
+    ModelledStore again(disk, tiny_files());
+    ASSERT_TRUE(again.open(4).ok());
+    ASSERT_TRUE(model_of(again.store()) == f.modelled.model);
+  }
+}
+
 TEST(StoreJournal, WhoseFilesAreCutShortUnderItIsMadeAnew) {
   FilledStore f;
   for (int i = 0; i < 1000; ++i) f.modelled.poll();
