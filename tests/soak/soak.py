@@ -59,7 +59,7 @@ def soak(options):
         state = State(k)
         standby.start_links()
         with load.Load(k, 3, clients=2, rate=10) as native:
-            k.on_cluster("topic", "set", load.TOPIC, *model.TIERED)
+            k.on_cluster("topic", "set", load.TOPIC, *model.TIERED, "--yes")
             native.flows()
             first_point = k.json("backup", "create")["time"]
             run_faults(k, clients, standby, state, usage, options)

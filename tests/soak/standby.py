@@ -39,7 +39,8 @@ class Standby(Daemons):
         add_source(self.main, "standby", self.address)
         self.main.on_cluster("link", "create", "standby", f"--topics={INBOUND.name}")
         c.wait_for("the link has created its topic", lambda: self.main.partitions(INBOUND.name))
-        self.main.on_cluster("topic", "set", INBOUND.name, *sorted(set(TIERED) - set(INBOUND.configs)))
+        added = sorted(set(TIERED) - set(INBOUND.configs))
+        self.main.on_cluster("topic", "set", INBOUND.name, *added, "--yes")
         self.feeder = kafka_load.Feeder({"bootstrap.servers": self.address}, {INBOUND.name: INBOUND})
 
     def await_progress(self, clients):

@@ -56,7 +56,7 @@ class State:
         k.on_cluster("user", "delete", f"user-{number - 1}")
         k.on_cluster("quota", "set", f"user-{number}", f"--connections={number}")
         self.set_default(number)
-        k.on_cluster("topic", "set", TRIMMED, f"retention.ms={30 + number}d")
+        k.on_cluster("topic", "set", TRIMMED, f"retention.ms={30 + number}d", "--yes")
         k.on_cluster("queue", "set", QUEUE, f"--retry-delays={number}s")
         self.produce(QUEUE, "later", "-H", f"strandlog-not-before={10**13 + number}")
         self.produce(QUEUE, "waiting")
