@@ -19,6 +19,8 @@ constexpr uint32_t kLevelRepairs = 20;
 constexpr uint32_t kFloorFeatureLevel = 23;
 /// The catalog stores the brokers' lifetimes, and when a topic was deleted.
 constexpr uint32_t kLevelLifetimes = 24;
+/// A segment reference can name the rewritten copy of a log's first segment.
+constexpr uint32_t kLevelRewrittenSegments = 24;
 constexpr uint32_t kSupportedFeatureLevel = 24;
 
 /// Ends each refusal of a cluster, peer or cap below kFloorFeatureLevel.

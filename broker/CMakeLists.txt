@@ -230,6 +230,7 @@ strandlog_library(broker
     operations/queue_operations.cc
     operations/settings_operations.cc
     partition/fence.cc
+    partition/batch_starts.cc
     partition/fetch.cc
     partition/fetch_response.cc
     partition/list_offsets.cc
@@ -291,7 +292,7 @@ strandlog_library(broker
     security/authorizer.cc
     security/login_limiter.cc
     security/quotas.cc
-    space/journal_eraser.cc
+    space/eraser.cc
     space/room.cc
     space/space_account.cc
     state/access_state.cc

@@ -16,9 +16,11 @@ strandlog_library(store
     engine/inspect.cc
     engine/recovery.cc
     engine/redo.cc
+    engine/segment_rewriter.cc
     engine/shard_store.cc
     engine/store_background.cc
     engine/store_direct.cc
+    engine/store_erasure.cc
     engine/store_reading.cc
     engine/store_rounds.cc
     engine/store_settled.cc

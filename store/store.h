@@ -389,12 +389,23 @@ class Store {
   /// reads it, and would find what has rotted there. Waits while a replica is faulty or cut, and
   /// while space is short.
   virtual void renew_journal() = 0;
-  /// Records have been trimmed or their replica has died since the last erasure began. After a
-  /// start, it is true if that has ever happened.
-  virtual bool has_deleted_records() const = 0;
-  /// One step of overwriting all that the journal's files held when the erasure began, which is at
-  /// the first step. It writes at most `bytes`. False once the erasure is complete.
-  virtual bool erase_journal(uint64_t bytes) = 0;
+  /// Where files may still hold records that were trimmed, or whose replica has died. After a
+  /// start, that is wherever they ever did.
+  struct Unerased {
+    bool in_journal = false;
+    bool in_segments = false;
+    size_t failed_segments = 0;  ///< a corrupt entry or a lack of space has stopped their rewrite
+  };
+  virtual Unerased unerased() const = 0;
+  struct ErasureStep {
+    uint64_t bytes = 0;  ///< to overwrite in the journal, and to copy of a segment
+    /// A build below feature level 24 must not open the store afterwards.
+    bool rewrites_segments = false;
+    bool retries_segments = false;
+  };
+  /// One step of removing what was deleted before the erasure began, which is at the first step.
+  /// False once the erasure has ended.
+  virtual bool erase(const ErasureStep& step) = 0;
   /// Paths of journal files that somebody else has removed or cut short since the last call. If
   /// they held rounds, a base image is made whatever else waits. Reads the directory.
   virtual std::vector<std::string> find_deleted_journal_files() = 0;

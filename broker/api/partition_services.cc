@@ -29,7 +29,7 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
       compactor({context.config, context.turn, context.store, context.replicas, context.catalog,
                  context.health, space, context.metrics, context.broker_state},
                 context.locator, context.reporter, worker),
-      journal_eraser(context.turn, context.store, context.reporter.conditions()),
+      eraser(context.turn, context.store, context.catalog, context.reporter.conditions()),
       queues(Queues::create(context, log, remote.sizes, pool)) {}
 
 void PartitionServices::on_read(const store::ReadDone& event) {
@@ -39,6 +39,7 @@ void PartitionServices::on_read(const store::ReadDone& event) {
   record_counts.on_read(event);
   list_offsets.on_read(event);
   compactor.on_read(event);
+  retention.on_read(event);
   queues->on_read(event);
 }
 
@@ -47,7 +48,7 @@ void PartitionServices::tick() {
   time_index.tick();
   remote.cache.tick();
   remote.sizes.tick();
-  journal_eraser.tick();
+  eraser.tick();
   queues->tick();
 }
 

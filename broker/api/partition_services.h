@@ -11,7 +11,7 @@
 #include "broker/partition/retention.h"
 #include "broker/partition/time_lookups.h"
 #include "broker/queue/queues.h"
-#include "broker/space/journal_eraser.h"
+#include "broker/space/eraser.h"
 #include "broker/view/service.h"
 #include "broker/view/shard_context.h"
 
@@ -44,7 +44,7 @@ struct PartitionServices : Service {
   RecordCounts record_counts;
   Retention retention;
   Compactor compactor;
-  JournalEraser journal_eraser;
+  Eraser eraser;
   std::unique_ptr<Queues> queues;
 };
 

@@ -233,6 +233,7 @@ void Retention::tick() {
   if (turn_.now >= next_look_) {
     next_look_ = turn_.now.plus_ms(config_.retention_check_ms);
     health_.forget_budgets_of_unreachable_brokers();
+    batch_starts_.forget_unused();
     health_.set_longest_log(self_.address.broker, longest_in_budget());
     const auto is_over_budget = [this](const auto& broker) {
       return health_.longest_log(broker.first).has_value();
@@ -280,6 +281,7 @@ void Retention::enforce(const Replica& known) {
     rule.most = longest_for_voters(replica, health_);
   }
   rule.before = replica.stored->start.remote ? replicas_.log_start(replica) : replica.deleted_below;
+  batch_starts_.look_up(replica, rule.before);
   if (turn_.clock.is_confirmed() && !expiry.is_paused) report_long_hold(replica, rule);
   // The marker of a forced recovery can have no append time, and a trim takes all before it.
   if (const store::LogStart& now = replica.stored->start;
@@ -335,8 +337,8 @@ std::optional<store::LogStart> Retention::decide(const Replica& replica,
                                                  const RetentionRule& rule) const {
   Uid uid = replica.spec.uid;
   std::vector<store::LogPiece> pieces = store_.pieces(uid);
-  // Who asks for an offset means it: what is in memory can be cut anywhere.
-  if (auto point = store_.point_below(uid, rule.before, replica.commit)) {
+  // A request for an offset cuts the log at any entry.
+  if (auto point = batch_starts_.find(replica, rule.before)) {
     auto cut = std::find_if(pieces.begin(), pieces.end(),
                             [&](const auto& piece) { return piece.end.index >= point->index; });
     pieces.insert(cut, {*point, 0});

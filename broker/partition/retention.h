@@ -15,6 +15,7 @@
 #include "broker/common/event_reporter.h"
 #include "broker/common/responder.h"
 #include "broker/common/turn.h"
+#include "broker/partition/batch_starts.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/replica_sweep.h"
 #include "broker/replication/replicas.h"
@@ -70,6 +71,7 @@ class Retention {
         metrics_(metrics),
         reporter_(reporter) {}
   void tick();
+  void on_read(const store::ReadDone& event) { batch_starts_.on_read(event); }
   /// Whether the logs here had nine tenths of `disk.budget` at the last look: nothing else is to
   /// come, or what others have here would go for it.
   bool is_near_budget() const { return is_near_budget_; }
@@ -112,11 +114,12 @@ class Retention {
   PeerHealth& health_;
   Metrics& metrics_;
   EventReporter& reporter_;
+  BatchStarts batch_starts_{store_, replicas_};
   ReplicaSweep enforcing_{replicas_};
   Sweep<Uid> limiting_;
   std::pair<wire::Lifetimes, bool> defaults_;  ///< at the last tick, and whether they were known
-  Time next_look_;                        ///< at the disk budget
-  Index segments_limited_at_;             ///< Catalog::shared_version() then
+  Time next_look_;                             ///< at the disk budget
+  Index segments_limited_at_;                  ///< Catalog::shared_version() then
   bool is_near_budget_ = false;
   Time budget_waits_until_;  ///< for the balancer
   Time budget_shown_until_;  ///< `health` reports the last deletion

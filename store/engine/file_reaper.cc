@@ -56,8 +56,11 @@ bool FileReaper::add_strays(const ReplicaLog& log, std::vector<SegmentRange> kno
   for (const std::string& text : *names) {
     const auto name = parse_segment_file_name(text);
     if (!name || files.contains({name->first, name->term})) continue;
-    if (name->first <= log.state().start.index) dropped.names.push_back(*name);
-    are_left |= name->first > log.state().start.index;
+    if (name->first <= log.state().start.index && !rewriter_.writes(dropped.uid, *name)) {
+      dropped.names.push_back(*name);
+    } else {
+      are_left = true;
+    }
   }
   return are_left;
 }
@@ -87,7 +90,8 @@ void FileReaper::remove_dead(RoundNumber durable) {
     const Dead dead = dead_.front();
     dead_.pop_front();
     if (dead.round <= durable) filer_.give_up(dead.uid);  // what the disk had no room for
-    if (dead.round <= durable && filer_.idle(dead.uid) && !reads_.uses(dead.uid)) {
+    if (dead.round <= durable && filer_.idle(dead.uid) && !reads_.uses(dead.uid) &&
+        rewriter_.uid() != dead.uid) {
       remove_directory(dead.uid);
     } else {
       dead_.push_back(dead);

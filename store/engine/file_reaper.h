@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "store/engine/segment_rewriter.h"
 #include "store/format/segment_format.h"
 #include "store/memory/replica_table.h"
 #include "store/segment/segment_filer.h"
@@ -24,8 +25,9 @@ class FileReaper {
   /// The bit that marks the tickets of its disk operations.
   static constexpr uint64_t kTicket = uint64_t{1} << 59;
 
-  FileReaper(Disk& disk, ReplicaTable& table, SegmentFiler& filer, const SegmentReads& reads)
-      : disk_(disk), table_(table), filer_(filer), reads_(reads) {}
+  FileReaper(Disk& disk, ReplicaTable& table, SegmentFiler& filer, const SegmentReads& reads,
+             const SegmentRewriter& rewriter)
+      : disk_(disk), table_(table), filer_(filer), reads_(reads), rewriter_(rewriter) {}
 
   /// Deletes the replica's directory once `round` is durable.
   void on_dead(Uid uid, RoundNumber round);
@@ -82,6 +84,7 @@ class FileReaper {
   ReplicaTable& table_;
   SegmentFiler& filer_;
   const SegmentReads& reads_;
+  const SegmentRewriter& rewriter_;
   std::deque<Dead> dead_;  ///< oldest first
   /// Dead replicas, in the order of their steps: the removal of their files has begun; a flush of
   /// the directory above them has begun; nothing is left of them on the disk.

@@ -93,8 +93,7 @@ Result<void> ShardStore::start() {
       report_fault(uid, *log.state().fault);
     }
     if (log.state().start.index > Index{0}) reaper_.look_at_later(uid);
-    if (log.state().life == Life::kDead || log.state().start.index > Index{0})
-      has_deleted_records_ = true;
+    if (log.state().life == Life::kDead || log.state().start.index > Index{0}) note_deletion(uid);
   }
   bool recovered_damage = recovered.damaged;
   boot_epoch_ = recovered.highest_epoch.plus(1);
@@ -105,6 +104,7 @@ Result<void> ShardStore::start() {
   filer_.set_boot_epoch(boot_epoch_);
   reads_.set_boot_epoch(boot_epoch_);
   segment_headers_.set_boot_epoch(boot_epoch_);
+  rewriter_.set_boot_epoch(boot_epoch_);
   measure_free_space();
   TRY(write_boot_round(std::move(recovered)));
   if (recovered_damage) damaged_until_ = durable_;
@@ -234,7 +234,7 @@ void ShardStore::set_life(Uid uid, Life life) {
   ready_.erase(uid);
   settled_.erase(uid);
   reaper_.on_dead(uid, gathering());
-  note_deletion();
+  note_deletion(uid);
 }
 
 void ShardStore::limit_segments(Uid uid, uint64_t bytes) {

@@ -11,6 +11,7 @@
 #include "store/engine/direct_writes.h"
 #include "store/engine/file_reaper.h"
 #include "store/engine/recovery.h"
+#include "store/engine/segment_rewriter.h"
 #include "store/journal/journal.h"
 #include "store/journal/round_draft.h"
 #include "store/memory/replica_table.h"
@@ -86,8 +87,10 @@ class ShardStore final : public Store {
   void submit() override;
   void seal() override;
   void renew_journal() override { suspect_until_ = last_round(); }
-  bool has_deleted_records() const override { return has_deleted_records_; }
-  bool erase_journal(uint64_t bytes) override;
+  Unerased unerased() const override {
+    return {erasure_.is_wanted, !erasure_.trimmed.empty(), erasure_.failed.size()};
+  }
+  bool erase(const ErasureStep& step) override;
   bool lacks_journal() const override { return newest_image_ < deleted_until_; }
   std::vector<std::string> find_deleted_journal_files() override;
   bool is_ready() const override {
@@ -186,7 +189,6 @@ class ShardStore final : public Store {
   void keep_short_tail(ReplicaLog& log);
   void release_written_tail(Uid uid);
   void move_start(ReplicaLog& log, const LogStart& start);
-  void note_deletion();
   bool image_is_due() const;
   bool images_are_wanted() const;
   bool has_remnants() const;
@@ -198,6 +200,13 @@ class ShardStore final : public Store {
   /// Whether the same may be tried again later: the disk is full, or too many files are open.
   static bool passes(const Error& error);
   void check(Result<void> result);
+
+  // ---- store_erasure.cc
+  void note_deletion(Uid uid);
+  void rewrite_segments(uint64_t bytes);
+  /// False if the log's first segment is still being written.
+  bool begin_rewrite(Uid uid);
+  void continue_rewrite(uint64_t bytes);
 
   // ---- space, in store_background.cc; reading, in store_reading.cc
   void fail(Error error);
@@ -232,7 +241,8 @@ class ShardStore final : public Store {
   std::set<Uid> ready_;                       ///< have a piece's worth of entries to file
   std::optional<std::vector<Uid>> evicting_;  ///< users of the oldest chunk that may still need it
   std::map<Uid, Settled> settled_;
-  FileReaper reaper_{disk_, table_, filer_, reads_};
+  SegmentRewriter rewriter_{disk_, reads_};
+  FileReaper reaper_{disk_, table_, filer_, reads_, rewriter_};
   RoundNumber newest_image_, older_image_;  ///< what the durable base images show
   RoundNumber damaged_until_;               ///< rounds up to this one are damaged, or an image
   RoundNumber suspect_until_;               ///< those up to this one may be
@@ -252,9 +262,15 @@ class ShardStore final : public Store {
   uint64_t idle_polls_ = 0;
   bool sealed_ = true;  ///< nothing but seals since the last round worth protecting
   bool failed_ = false;
-  bool has_deleted_records_ = false;
-  bool is_erasing_ = false;
-  RoundNumber deleted_in_;  ///< has the latest trim or death
+  struct Erasure {
+    bool is_wanted = false;  ///< the journal has records that were deleted after the last one began
+    bool is_running = false;
+    RoundNumber deleted_in;  ///< has the latest trim or death
+    /// Logs whose first segment may have trimmed entries: for the next erasure, for the running
+    /// one, and those that could not be rewritten.
+    std::set<Uid> trimmed, queue, failed;
+  };
+  Erasure erasure_;
   struct Space {  ///< the disk's free bytes, and what had been handed to it when they were read
     uint64_t free = 0, filed = 0, unwritten = 0, journal = 0;
   };

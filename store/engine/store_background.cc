@@ -76,7 +76,11 @@ void ShardStore::on_disk_done(const DiskDone& done) {
       events_.push_back(EntriesDamaged{finished->uid, *damaged, finished->done.result.error().text,
                                        finished->is_unreadable});
     }
+    if (finished->done.ticket == SegmentRewriter::kReadTicket)
+      return rewriter_.on_read(finished->done);
     events_.push_back(std::move(finished->done));
+  } else if ((done.ticket & SegmentRewriter::kTicket) != 0) {
+    rewriter_.on_done(done);
   } else if ((done.ticket & SegmentHeaders::kTicket) != 0) {
     if (auto mended = segment_headers_.on_done(done)) events_.push_back(std::move(*mended));
   } else if ((done.ticket & Journal::kTicket) != 0) {
@@ -243,27 +247,6 @@ bool ShardStore::images_are_wanted() const {
     const ReplicaState& state = entry.second;
     return state.life != Life::kDead && (state.fault || state.is_short());
   });
-}
-
-// A checkpoint that is under way, or a group commit that is not placed yet, may still write what
-// was deleted.
-bool ShardStore::erase_journal(uint64_t bytes) {
-  if (failed_) return true;
-  if (!is_erasing_) {
-    if (checkpoint_.phase() != Checkpoint::Phase::kIdle || unplaced_ || durable_ < deleted_in_)
-      return true;
-    has_deleted_records_ = false;
-    journal_.begin_erasure();
-  }
-  const Journal::Erasure erasure = journal_.erase(bytes);
-  if (erasure == Journal::Erasure::kNeedsImages && suspect_until_ <= older_image_) renew_journal();
-  is_erasing_ = erasure != Journal::Erasure::kDone;
-  return is_erasing_;
-}
-
-void ShardStore::note_deletion() {
-  has_deleted_records_ = true;
-  deleted_in_ = gathering();
 }
 
 std::vector<std::string> ShardStore::find_deleted_journal_files() {

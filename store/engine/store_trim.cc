@@ -91,7 +91,7 @@ void ShardStore::move_start(ReplicaLog& log, const LogStart& start) {
              encode_trim_item(start), table_.buffer);
   log.trim(start);
   appended_bytes_ -= unfiled - log.unfiled_bytes();
-  note_deletion();
+  note_deletion(uid);
   if (log.unfiled_bytes() == 0) ready_.erase(uid);
   const std::vector<SegmentRange> all = filer_.ranges(log);
   if (all.size() > log.segments().size()) log.state().bytes += all.back().bytes;

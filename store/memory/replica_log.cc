@@ -276,6 +276,16 @@ void ReplicaLog::trim(const LogStart& start) {
   state_.chain = start.chain;
 }
 
+void ReplicaLog::replace_first_segment(const SegmentRange& copy) {
+  SegmentRange& first = segments_.front();
+  CHECK(copy.end == first.end && copy.first <= state_.start.index.plus(1));
+  // Entries in memory know their positions in the old file.
+  while (!entries_.empty() && memory_begin() <= copy.end.index) entries_.pop_front();
+  release_own_memory();
+  state_.bytes -= std::min(state_.bytes, first.bytes - copy.bytes);
+  first = copy;
+}
+
 void ReplicaLog::clear() {
   entries_.clear();
   own_memory_ = {};

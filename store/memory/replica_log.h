@@ -89,6 +89,8 @@ class ReplicaLog {
 
   std::vector<SegmentRange>& segments() { return segments_; }
   const std::vector<SegmentRange>& segments() const { return segments_; }
+  /// `copy` has the same entries from the log start on, at other positions.
+  void replace_first_segment(const SegmentRange& copy);
 
   bool may_have_strays = false;  ///< segment files that are not in segments()
 

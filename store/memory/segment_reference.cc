@@ -57,7 +57,8 @@ Result<void> apply_segment_reference(const SegmentReference& reference, ReplicaL
     rest = rest.subspan(bytes);
   }
   std::vector<SegmentRange>& segments = log.segments();
-  while (!segments.empty() && segments.back().first >= reference.segments.front().first) {
+  // The list can begin with a rewritten segment, which replaces one that begins earlier.
+  while (!segments.empty() && segments.back().end.index >= reference.segments.front().first) {
     segments.pop_back();
   }
   segments.insert(segments.end(), reference.segments.begin(), reference.segments.end());

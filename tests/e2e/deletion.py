@@ -222,20 +222,41 @@ def test_fewer_replicas_keep_a_record_that_only_the_old_ones_had():
         assert k.lines("t").count(b"the-marked-record") == 3
 
 
+def files_with(k, value):
+    return subprocess.run(["grep", "-rlsF", value, k.data(1)], capture_output=True, check=False).stdout
+
+
 def test_a_deleted_value_leaves_the_disk(k):
-    def files_with(value):
-        paths = (path for path in pathlib.Path(k.data(1)).rglob("*") if path.is_file())
-        return subprocess.run(["grep", "-lsF", value, *paths], capture_output=True, check=False).stdout
 
     k.on_cluster("topic", "create", "customers", "-c", "cleanup.policy=compact")
     web.produce(
         k, "customers", b"ann:ann-4711@example.com\nbob:bob-4712@example.com\n", "-K", ":", "-z", "none"
     )
     web.produce(k, "customers", b"ann:\n", "-K", ":", "--tombstone")
-    assert files_with("ann-4711")
+    assert files_with(k, "ann-4711")
     k.on_cluster("topic", "compact", "customers")
-    c.wait_for("no file has the value", lambda: not files_with("ann-4711"))
-    assert files_with("bob-4712")
+    c.wait_for("no file has the value", lambda: not files_with(k, "ann-4711"))
+    assert files_with(k, "bob-4712")
+
+
+def test_trimmed_records_leave_a_segment_that_is_no_longer_in_memory():
+    with Daemons() as k:
+        k.start(1, "--retention.check.interval=100ms")
+        k.wait_healthy()
+        k.on_cluster("topic", "create", "t")
+        for value in (b"ann-4711@example.com", b"bob-4712@example.com"):
+            push_into_segments(k, "t", "-z", "none")
+            k.produce("t", value + b"\n", "-z", "none")
+        k.stop()
+        k.start(1, "--retention.check.interval=100ms")
+        k.wait_healthy()
+        k.on_cluster("topic", "trim", "t", "--before", "3001", "--yes")
+        c.wait_for("no file has the value", lambda: not files_with(k, "ann-4711"))
+        k.stop()
+        k.start()
+        k.wait_healthy()
+        lines = k.lines("t")
+        assert (len(lines), lines[-1]) == (3001, b"bob-4712@example.com")
 
 
 if __name__ == "__main__":

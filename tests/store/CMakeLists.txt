@@ -28,6 +28,7 @@ strandlog_test(store_test
     inspect_test.cc
     store_model.cc
     store_crash_test.cc
+    store_erasure_test.cc
     store_cut_test.cc
     store_damage_test.cc
     store_direct_test.cc
