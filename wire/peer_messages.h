@@ -132,6 +132,7 @@ struct WallClocks {
 struct CatalogReport {
   Index configuration;  ///< the newest in the sender's replica; 0: the first one, or no replica
   bool has_leader = false;
+  Index applied = {};  ///< 0 from version 0.5.0
   bool operator==(const CatalogReport&) const = default;
 };
 
@@ -257,7 +258,7 @@ struct PeerMessage {
   std::vector<SurvivorReport> survivors = {};
   std::optional<CommitList> commits = {};  ///< only for replicas that have sent `takes_notices`
   uint64_t commits_seen = 0;  ///< the last list of `to_boot` that followed without a gap
-  std::optional<LifetimeReport> lifetimes = {};  ///< with `faulty`; version 0.5.0 sends none
+  std::optional<LifetimeReport> lifetimes = {};   ///< with `faulty`; version 0.5.0 sends none
   std::optional<ReadBackReport> read_backs = {};  ///< with `faulty`
   bool operator==(const PeerMessage&) const = default;
 };

@@ -107,6 +107,7 @@ void PeerListener::on_member(const wire::PeerMessage& message) {
   // The controller may be at an address that only the other brokers know.
   if (!control_.leader()) control_.follower().ask_for_news(message.from);
   health_.observe(message);
+  control_.on_peer_progress();
   replicas_.heard(message.from, message.boot_id, message.leaderships_lost,
                   peers_.take_echo(message.from) || is_mutant(Mutant::kHeardMeansInSync));
   if (was_alive || !replicas_.alive(message.from)) return;
@@ -130,7 +131,7 @@ void PeerListener::route_contents(const wire::PeerMessage& message,
                frames.begin() + static_cast<ptrdiff_t>(used + raft.frames));
     used += raft.frames;
     if (raft.kind == wire::RaftMessage::Kind::kAppend) {
-      appends_.add_append(message, raft, own);
+      if (!misses_deletion(message.from, raft.to)) appends_.add_append(message, raft, own);
     } else if (raft.kind != wire::RaftMessage::Kind::kEntries) {
       replicas_.receive(message.from, raft, own);
     } else if (!cut_logs_.take(raft, own)) {
@@ -146,6 +147,14 @@ void PeerListener::route_contents(const wire::PeerMessage& message,
   for (const auto& survivor : message.survivors) control_.on_survivor(survivor);
   if (message.catalog_fetch) control_.on_fetch(message.from, *message.catalog_fetch);
   take_catalog_entries(message, frames, used);
+}
+
+// Such a leader still accepts records. Without this replica, it cannot acknowledge them.
+bool PeerListener::misses_deletion(BrokerId leader, Uid follower) const {
+  if (catalog_.deleted_topics().empty()) return false;
+  const Replica* replica = replicas_.find(follower);
+  return replica != nullptr && catalog_.is_deleted(replica->spec.topic) &&
+         health_.may_lack(leader, catalog_.stored_topic(replica->spec.topic)->deletion);
 }
 
 // Only the sender's own notices go on, so that none can circle.

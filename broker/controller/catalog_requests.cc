@@ -17,6 +17,8 @@ namespace strandlog::broker {
 namespace {
 
 constexpr size_t kMostTopicChanges = 1000;
+// For reachable brokers to apply a deletion. One that takes longer counts as unreachable.
+constexpr int64_t kAwaitBrokersMs = 1000;
 constexpr uint32_t kDefaultReplicas = 3;
 
 Error no_topic(const std::string& name) {
@@ -189,6 +191,7 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicReques
   if (catalog_.topic_named(request.name)) {
     return Error{Code::kConflict, "topic \"" + request.name + "\" already exists"};
   }
+  TRY(check_former_topics_are_fenced(catalog_, health_, request.name));
   const bool is_told = request.replication != 0;
   const uint32_t copies =
       is_told ? request.replication : std::min(kDefaultReplicas, staying_broker_count(catalog_));
@@ -261,7 +264,9 @@ void TopicRequests::remove(const ReplyTo& to, const std::string& name, Time dead
   if (!topic) return to.fail(Code::kNotFound, no_topic(name).text);
   if (const auto allowed = check_deletable(config_, *topic); !allowed.ok())
     return to.fail(allowed.error().code, allowed.error().text);
-  if (!deletions_.contains(topic->id)) {
+  const auto is_proposed = [](const auto& one) { return !one.second.committed; };
+  if (const auto [first, last] = deletions_.equal_range(topic->id);
+      std::none_of(first, last, is_proposed)) {
     const bool is_kept = config_.lifetimes.deleted_topic_ms > 0 || !config_.are_lifetimes_known;
     const uint64_t base = epoch_base_after(catalog_, leaders_, *topic);
     const int64_t deleted_ms = catalog_.feature_level() >= kLevelLifetimes ? turn_.append_ms() : 0;
@@ -334,13 +339,32 @@ void TopicRequests::settle_requests(const wire::catalog::Command& command) {
   if (const TopicId* deleted = wire::catalog::deleted_by(command)) {
     auto [first, last] = deletions_.equal_range(*deleted);
     for (auto it = first; it != last; ++it) {
-      it->second.to.answer(wire::DeleteTopicAnswer{catalog_.applied().value});
+      it->second.committed = catalog_.applied();
+      it->second.deadline = std::min(it->second.deadline, turn_.now.plus_ms(kAwaitBrokersMs));
     }
-    deletions_.erase(first, last);
+    settle_deletions();
+  }
+}
+
+void TopicRequests::settle_deletions() {
+  for (auto it = deletions_.begin(); it != deletions_.end();) {
+    const std::optional<Index>& committed = it->second.committed;
+    const auto is_behind = [&](const auto& broker) {
+      return health_.is_reachable(broker.first) &&
+             health_.may_lack(broker.first, committed.value_or(Index{}));
+    };
+    if (!committed ||
+        (it->second.deadline > turn_.now && std::ranges::any_of(catalog_.brokers(), is_behind))) {
+      ++it;
+      continue;
+    }
+    it->second.to.answer(wire::DeleteTopicAnswer{committed->value});
+    it = deletions_.erase(it);
   }
 }
 
 void TopicRequests::expire() {
+  settle_deletions();
   for (auto it = deletions_.begin(); it != deletions_.end();) {
     if (it->second.deadline > turn_.now) {
       ++it;
@@ -363,7 +387,13 @@ void TopicRequests::fail_requests(const wire::WireError& moved) {
   for (const TopicChange& change : std::exchange(topic_changes_, {})) {
     change.to.fail(change.proposed ? moved : writer_.not_leader());
   }
-  for (auto& [topic, deletion] : std::exchange(deletions_, {})) deletion.to.fail(moved);
+  for (auto& [topic, deletion] : std::exchange(deletions_, {})) {
+    if (deletion.committed) {
+      deletion.to.answer(wire::DeleteTopicAnswer{deletion.committed->value});
+    } else {
+      deletion.to.fail(moved);
+    }
+  }
 }
 
 }  // namespace strandlog::broker

@@ -16,6 +16,7 @@
 #include "broker/controller/catalog_writer.h"
 #include "broker/controller/confirmed_reads.h"
 #include "broker/controller/partition_planner.h"
+#include "broker/view/peer_health.h"
 
 namespace strandlog::broker {
 
@@ -29,13 +30,15 @@ Result<void> check_topic_change(const Catalog& catalog, const CatalogTopic* topi
 class TopicRequests {
  public:
   TopicRequests(const BrokerConfig& config, const Turn& turn, Random& random,
-                const Catalog& catalog, const Leaders& leaders, DutyTimer& duty,
-                CatalogWriter& writer, ConfirmedReads& confirmed, PartitionPlanner& planner)
+                const Catalog& catalog, const Leaders& leaders, const PeerHealth& health,
+                DutyTimer& duty, CatalogWriter& writer, ConfirmedReads& confirmed,
+                PartitionPlanner& planner)
       : config_(config),
         turn_(turn),
         random_(random),
         catalog_(catalog),
         leaders_(leaders),
+        health_(health),
         duty_(duty),
         writer_(writer),
         confirmed_(confirmed),
@@ -51,6 +54,8 @@ class TopicRequests {
   void next_topic_change();
   /// Responds to the requests that waited for this applied command.
   void settle_requests(const wire::catalog::Command& command);
+  /// Responds to the committed deletions that every reachable broker has applied.
+  void settle_deletions();
   void expire();
   /// The term has ended. Requests whose command may still be committed get `moved`.
   void fail_requests(const wire::WireError& moved);
@@ -66,6 +71,7 @@ class TopicRequests {
   struct Deletion {
     ReplyTo to;
     Time deadline;
+    std::optional<Index> committed = {};
   };
 
   void create_groups_topic(const ReplyTo& to, uint32_t deadline_ms);
@@ -82,6 +88,7 @@ class TopicRequests {
   Random& random_;
   const Catalog& catalog_;
   const Leaders& leaders_;
+  const PeerHealth& health_;
   DutyTimer& duty_;
   CatalogWriter& writer_;
   ConfirmedReads& confirmed_;

@@ -116,6 +116,7 @@ void ControlPlane::send_reports() {
 
 void ControlPlane::on_command(const wire::catalog::Command& command) {
   if (controller_) controller_->on_command(command);
+  if (wire::catalog::deleted_by(command)) peers_.speak_now();  // the controller waits to hear it
   if (std::holds_alternative<wire::catalog::WriteOff>(command)) {
     next_tidying_ = turn_.now;
     changes_.hurry();
@@ -126,6 +127,10 @@ void ControlPlane::on_command(const wire::catalog::Command& command) {
       std::holds_alternative<wire::catalog::Found>(command)) {
     duty_.wake();
   }
+}
+
+void ControlPlane::on_peer_progress() {
+  if (controller_) controller_->settle_deletions();
 }
 
 void ControlPlane::on_catalog_changed() {
@@ -150,7 +155,8 @@ void ControlPlane::on_read_index(const raft::ReadReady& ready) {
 
 wire::CatalogReport ControlPlane::report() const {
   const Replica* own = follower_.own();
-  return {own && own->group ? own->group->membership().index : Index{}, leader() != nullptr};
+  return {own && own->group ? own->group->membership().index : Index{}, leader() != nullptr,
+          catalog_.applied()};
 }
 
 void ControlPlane::on_registration(const wire::RegisterReport& report, Time said_after) {

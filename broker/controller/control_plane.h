@@ -51,6 +51,8 @@ class ControlPlane : private CatalogFollower::Observer {
   /// What to tell them; see CatalogRecovery.
   wire::CatalogReport report() const;
   void observe(const wire::PeerMessage& message) { recovery_.observe(message); }
+  /// A peer may have applied more of the catalog.
+  void on_peer_progress();
   /// The report was sent after `said_after` on this broker's clock.
   void on_registration(const wire::RegisterReport& report, Time said_after);
   void on_report(const wire::ReplicaReport& report);

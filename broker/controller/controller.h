@@ -54,6 +54,7 @@ class Controller {
   /// Proposes whatever is due. Runs on the DutyTimer.
   void lead();
   void expire_requests();
+  void settle_deletions() { topics_.settle_deletions(); }
   /// Fails every waiting request.
   void end_term();
   /// Runs in every iteration, because a snapshot in progress holds up other commands.

@@ -47,6 +47,27 @@ Result<ChangeDeletion> plan_undeletion(const Catalog& catalog,
                                     ": one is kept for delete.grace, unless space is short"};
 }
 
+Result<void> check_former_topics_are_fenced(const Catalog& catalog, const PeerHealth& health,
+                                            const std::string& name) {
+  for (const auto& [id, topic] : catalog.deleted_topics()) {
+    if (topic.name != name) continue;
+    for (const CatalogPartition& partition : topic.partitions) {
+      std::vector<wire::CatalogReplica> unaware = partition.copies_made();
+      const Index deletion = topic.deletion;
+      std::erase_if(unaware, [&](const wire::CatalogReplica& replica) {
+        return catalog.is_lost(replica) || !health.may_lack(replica.broker, deletion);
+      });
+      if (unaware.size() <= partition.replicas.size() / 2) continue;
+      return Error{
+          Code::kBusy,
+          name_of(unaware.front().broker) + " has not heard of the deletion of \"" + name +
+              "\", and could accept records for it: start or reconnect that broker, or wait "
+              "for the purge after delete.grace"};
+    }
+  }
+  return {};
+}
+
 std::vector<ChangeDeletion> plan_purges(const BrokerConfig& config, const Catalog& catalog,
                                         const PeerHealth& health,
                                         const ReplicaLifecycle& lifecycle) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/version.h"
 #include "broker/common/topic_settings.h"
 
 namespace strandlog::broker {
@@ -36,6 +37,7 @@ const wire::DamagedEntries* around(const Damaged* told, Uid uid, Index index) {
 }  // namespace
 
 void PeerHealth::observe(const wire::PeerMessage& message) {
+  applied_elsewhere_[message.from] = message.catalog.applied;
   if (!message.faulty) return;
   links_.observe(message.from, message.links);
   disks_.set(message.from, message.disk.value_or(wire::DiskReport{}));
@@ -95,6 +97,17 @@ int64_t PeerHealth::unreachable_ms(BrokerId broker) const {
   const auto found = reachable_at_.find(broker);
   if (found == reachable_at_.end() || is_reachable(broker)) return 0;
   return (watched_at_.us - found->second.us) / 1000;
+}
+
+bool PeerHealth::may_lack(BrokerId broker, Index catalog_entry) const {
+  if (broker == self_.address.broker) return catalog_.applied() < catalog_entry;
+  const auto known = catalog_.brokers().find(broker);
+  if (known != catalog_.brokers().end() &&
+      running_software(broker).value_or(known->second.software).supported_level <=
+          kFloorFeatureLevel)
+    return false;
+  const auto applied = applied_elsewhere_.find(broker);
+  return applied == applied_elsewhere_.end() || applied->second < catalog_entry;
 }
 
 void PeerHealth::set_software(BrokerId broker, const std::optional<wire::Software>& software) {

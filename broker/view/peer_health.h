@@ -65,6 +65,9 @@ class PeerHealth {
   std::optional<wire::Software> running_software(BrokerId broker) const;
   /// What another broker has last reported to this process. Nothing from version 0.5.0.
   std::optional<wire::LifetimeReport> lifetimes(BrokerId broker) const;
+  /// False only if the broker is known to have applied this entry of the catalog. Version 0.5.0
+  /// does not report that, and counts as current.
+  bool may_lack(BrokerId broker, Index catalog_entry) const;
   /// How long the broker has been unreachable, at most since this process learned of it.
   int64_t unreachable_ms(BrokerId broker) const;
   /// The broker's last account; null if it has sent none.
@@ -123,6 +126,7 @@ class PeerHealth {
   std::set<BrokerId> crowded_brokers_;
   std::map<BrokerId, std::optional<uint64_t>> longest_logs_;
   std::map<BrokerId, wire::Software> software_elsewhere_;
+  std::map<BrokerId, Index> applied_elsewhere_;
   std::map<BrokerId, std::optional<wire::LifetimeReport>> lifetimes_;
   std::map<BrokerId, wire::SpaceReport> spaces_;
   uint64_t claims_version_ = 0;

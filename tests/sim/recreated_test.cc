@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 
 #include "tests/sim/story.h"
 
@@ -123,6 +124,102 @@ Violations while_one_of_four_is_down() {
 TEST(Recreated, ATopicIsInSyncOnABrokerThatWasAwayAndNothingOfTheOldOneIsRead) {
   tell(while_one_of_three_hears_nothing);
   tell(while_one_of_four_is_down);
+}
+
+/// Five brokers, so that a majority of t/0 can be cut off from a majority of the catalog.
+class SplitDeletion : public Story {
+ public:
+  SplitDeletion() : Story(5, with_grace()) {
+    send(0, 20);
+    const size_t first = leader(0);
+    const auto [second, third] = followers(0);
+    replicas = {first, second, third};
+    old = replica(first, 0).spec.topic;
+  }
+  void cut_off(const std::set<size_t>& some) {
+    for (const size_t one : some) {
+      for (size_t other = 1; other <= 5; ++other) {
+        if (some.contains(other)) continue;
+        cluster.network().cut(cluster.broker(one).host(), cluster.broker(other).host());
+        cluster.network().cut(cluster.broker(other).host(), cluster.broker(one).host());
+      }
+    }
+    wait_ms(4000);
+  }
+  /// Sends the request to the brokers until one of them is the controller.
+  client::Reply ask_controller(const wire::RequestBody& request) {
+    client::Reply reply;
+    for (size_t number = 1; number <= 5; ++number) {
+      reply = cluster.port().call(cluster.broker(number).config().listen, request, 3000);
+      if (!reply.failure && (!reply.answer.error || reply.answer.error->code == Code::kBusy)) break;
+    }
+    return reply;
+  }
+  /// Whether any broker commits another record of the old t/0 that a producer sends.
+  bool acknowledges() {
+    const auto acknowledged = [this] {
+      return std::ranges::count(cluster.history().sent, Sent::Outcome::kAcked, &Sent::outcome);
+    };
+    const auto before = acknowledged();
+    begin_send(0, 1);
+    wait_ms(3000);
+    return acknowledged() > before;
+  }
+
+  std::array<size_t, 3> replicas = {};
+  TopicId old;
+
+ private:
+  static broker::BrokerConfig with_grace() {
+    broker::BrokerConfig config = small_files();
+    config.own_lifetimes.values.deleted_topic_ms = 600'000;
+    return config;
+  }
+};
+
+TEST(Recreated, TheNameWaitsForAMajorityThatMissedTheDeletion) {
+  tell([] {
+    SplitDeletion story;
+    story.cut_off({story.replicas[0], story.replicas[1]});
+    story.expect(!story.ask_controller(wire::DeleteTopicRequest{"t"}).answer.error, "it stays");
+    const wire::CreateTopicRequest again{"t", 2, 3, {}};
+    const bool is_created = !story.ask_controller(again).answer.error;
+    story.expect(!is_created || !story.acknowledges(),
+                 "I63: the deleted topic acknowledges a record beside its successor");
+    story.cluster.network().heal_all();
+    story.expect_soon([&] { return is_created || !story.ask_controller(again).answer.error; },
+                      "the name stays blocked");
+    return story.cluster.violations();
+  });
+}
+
+TEST(Recreated, AFollowerAcknowledgesNothingForALeaderThatMissedTheDeletion) {
+  tell([] {
+    SplitDeletion story;
+    const auto [leader, follower, third] = story.replicas;
+    story.cut_off({leader, third});
+    story.expect(!story.ask_controller(wire::DeleteTopicRequest{"t"}).answer.error, "it stays");
+    const Index before = story.replica(follower, 0).last;
+    story.begin_send(0, 1);
+    // In one direction, so that the leader cannot learn of the deletion.
+    story.cluster.network().heal(story.cluster.broker(leader).host(),
+                                 story.cluster.broker(follower).host());
+    story.wait_ms(3000);
+    story.expect(story.replica(follower, 0).last == before, "I63: a follower takes its record");
+    return story.cluster.violations();
+  });
+}
+
+TEST(Recreated, ADeletionReturnsWhenEveryReachableBrokerHasAppliedIt) {
+  tell([] {
+    SplitDeletion story;
+    story.cluster.network().weather().extra_latency_us = 50'000;
+    story.expect(!story.ask_controller(wire::DeleteTopicRequest{"t"}).answer.error, "it stays");
+    for (const auto& broker : story.cluster.brokers())
+      story.expect(broker->shard().catalog().is_deleted(story.old),
+                   "I63: a broker still serves it");
+    return story.cluster.violations();
+  });
 }
 
 }  // namespace

@@ -459,7 +459,7 @@ std::vector<PeerMessage> sample_peer_messages() {
                 5,
                 {{BrokerId{6}, Uid{7}, SpaceClaim::Purpose::kRebuild, 8}},
                 {{BrokerId{9}, Uid{10}, SpaceClaim::Purpose::kCompaction, 11, true}}};
-  full.catalog = {Index{13}, true};
+  full.catalog = {Index{13}, true, Index{14}};
   full.request = "request";
   full.request_for = {3};
   full.to_broker = {4};
