@@ -210,6 +210,9 @@ struct Commit {
   int16_t epoch = -1;
   uint64_t transaction = 0;  ///< TransactionRequest::number
   uint64_t serial = 0;       ///< set by the broker
+  /// Of a commit without a member: its coordinator's term, as the sender knew it. A later
+  /// coordinator refuses the commit, because a newer one may have overtaken it. 0: not known.
+  Term term = {};
   bool operator==(const Commit&) const = default;
 };
 /// With its offsets, if it has no members, and nobody used it since `used_ms`: it expires, which

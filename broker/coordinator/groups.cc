@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "base/mutant.h"
 #include "broker/catalog/backup_rows.h"
@@ -148,6 +149,9 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
   if (is_queue(catalog_, request.commit.group))
     return to.fail(Code::kNotFound, "\"" + request.commit.group + "\" is a queue, not a group");
   wire::groups::Commit commit = request.commit;
+  if (const Term term = std::exchange(commit.term, {});
+      commit.member.empty() && term != Term{} && term < led.replica->group->term())
+    return to.fail(Code::kNoLeader, "the commit was sent to an earlier coordinator: retry");
   for (wire::CommittedOffset& item : commit.items) {
     if (item.leader_epoch == wire::CommittedOffset::kCopied &&
         to.principal.kind == Principal::Kind::kBroker)

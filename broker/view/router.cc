@@ -111,9 +111,15 @@ Task<std::vector<Router::Failure>> Router::route(std::vector<wire::TopicPartitio
 Task<std::vector<Router::Failure>> Router::route_one(const wire::TopicPartition& where,
                                                      const Call& call, RouteLimits limits,
                                                      std::optional<Response>& last) const {
-  const auto build = [&call, &last](Places) {
+  const auto build = [this, where, &call, &last](Places) {
     last.reset();
-    return call;
+    Call attempt = call;
+    auto* offsets = std::get_if<wire::CommitOffsetsRequest>(&attempt.body);
+    if (const CatalogPartition* partition = offsets ? catalog().partition(where) : nullptr) {
+      if (const auto* leader = locator_->serving_leader_of(partition->group))
+        offsets->commit.term = leader->term;
+    }
+    return attempt;
   };
   const auto take = [&last](size_t, size_t, Response& response) {
     return error_of_only_item(last.emplace(std::move(response)).answer);

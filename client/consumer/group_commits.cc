@@ -49,7 +49,7 @@ std::set<wire::TopicPartition> GroupCommits::partitions() const {
   return partitions;
 }
 
-void GroupCommits::send(Time now, const std::string& address, const std::string& group,
+void GroupCommits::send(Time now, const std::string& address, Term term, const std::string& group,
                         const std::string& member) {
   const Commit& commit = commits_.front();
   wire::CommitOffsetsRequest request;
@@ -58,6 +58,7 @@ void GroupCommits::send(Time now, const std::string& address, const std::string&
   request.commit.items = commit.offsets;
   request.commit.generation = commit.generation;
   request.commit.number = commit.number;
+  if (member.empty()) request.commit.term = term;
   Outgoing outgoing;
   outgoing.address = address;
   outgoing.body = std::move(request);

@@ -50,7 +50,7 @@ class GroupCommits {
   std::set<wire::TopicPartition> partitions() const;  ///< of all that have not ended
 
   /// Only when is_due(). `member`: empty of a consumer that is none.
-  void send(Time now, const std::string& address, const std::string& group,
+  void send(Time now, const std::string& address, Term term, const std::string& group,
             const std::string& member);
   /// Waits no longer for the answer to the one under way, which is due again.
   void give_up_attempt();

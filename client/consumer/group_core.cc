@@ -221,7 +221,13 @@ void GroupCore::turn(Time now) {
     return;
   }
   const bool is_member = !topics_.empty() || generation_ > 0;
-  if (commits_.is_due()) commits_.send(now, address, settings_.group, is_member ? id_ : "");
+  if (commits_.is_due()) {
+    const std::vector<PartitionRoute>& routes = router_.topic(kGroups)->partitions;
+    const Term term =
+        routes[wire::partition_of_group(settings_.group, static_cast<uint32_t>(routes.size()))]
+            .term;
+    commits_.send(now, address, term, settings_.group, is_member ? id_ : "");
+  }
   const bool is_due = has_news() || now >= beat_at_;
   if (wants_to_speak() && heartbeat_ == 0 && is_due) beat(now, address);
 }

@@ -40,7 +40,7 @@ class Coordinators {
   /// An earlier attempt may have counted.
   void note_attempt(bool may_count) { may_count_ = may_count; }
 
-  Result<wire::AnswerBody> ask(uint32_t number, const wire::RequestBody& request) {
+  Result<wire::AnswerBody> ask(uint32_t number, wire::RequestBody request) {
     do {
       const auto leader = leader_of(number);
       if (!leader.ok()) {
@@ -48,6 +48,8 @@ class Coordinators {
         continue;
       }
       address_ = *leader;
+      if (auto* offsets = std::get_if<wire::CommitOffsetsRequest>(&request))
+        offsets->commit.term = term_;
       Reply reply = port_.call(address_, request, std::clamp<int64_t>(left_ms(), 1, kAttemptMs));
       if (!reply.failure && !reply.answer.error) return std::move(reply.answer.body);
       const Error error =
@@ -96,6 +98,7 @@ class Coordinators {
     auto topic = look();
     if (!topic.ok()) return topic.error();
     if (number < topic->partitions.size()) {
+      term_ = topic->partitions[number].term;
       auto leader = addresses_.find(topic->partitions[number].leader);
       if (leader != addresses_.end() && !leader->second.empty()) return leader->second;
     }
@@ -108,6 +111,7 @@ class Coordinators {
   bool may_count_ = false;
   bool is_hurried_ = false;
   std::string address_;
+  Term term_;  ///< of the leader that leader_of() has found
   Backoff backoff_;
   std::map<BrokerId, std::string> addresses_;
   Error last_error_{Code::kTimeout, Retry::kSafe, Written::kNo,

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "tests/sim/story.h"
+#include "wire/codec.h"
 
 namespace strandlog::sim {
 namespace {
@@ -125,6 +126,45 @@ TEST(Deletion, KeepsTheOnlyGoodCopy) {
     tell([&] { return only_one_replica_is_good(good); });
   }
 }
+
+std::vector<std::string> a_commit_from_outside_is_delayed() {
+  Story story;
+  story.send(0, kRecordsPerSend);
+  client::AdminCore admin = story.cluster.admin();
+  const auto commit = [&](int64_t offset) {
+    story.expect_soon(
+        [&] {
+          return admin.set_offsets("g", {{{"t", 0}, offset}}).ok();
+        },
+        "no commit");
+  };
+  std::optional<wire::RequestBody> delayed;
+  story.cluster.network().set_tap([&](const Sighting& sighting) {
+    story.cluster.watch().saw(sighting);
+    if (sighting.kind != ListenerKind::kClient || !sighting.to_server) return;
+    const auto request = wire::decode_request(sighting.message.control);
+    if (request.ok() && std::holds_alternative<wire::CommitOffsetsRequest>(request->body))
+      delayed = request->body;
+  });
+  commit(5);
+  story.cluster.network().set_tap(
+      [&story](const Sighting& seen) { story.cluster.watch().saw(seen); });
+  const auto coordinator = [&] {
+    return static_cast<size_t>(admin.describe_group("g").value().coordinator.value_or(0));
+  };
+  const size_t first = coordinator();
+  story.kill(first);
+  story.wait_ms(3000);
+  story.start(first);
+  commit(9);
+  story.cluster.port().call(story.cluster.broker(coordinator()).config().listen,
+                            delayed.value_or(wire::RequestBody()), 2000);
+  story.expect(admin.describe_group("g").value().offsets.at({"t", 0}) == 9,
+               "I64: a delayed commit has overwritten a later one");
+  return story.cluster.violations();
+}
+
+TEST(Deletion, NoDelayedCommitOverwritesALaterOne) { tell(a_commit_from_outside_is_delayed); }
 
 }  // namespace
 }  // namespace strandlog::sim
