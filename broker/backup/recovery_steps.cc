@@ -136,7 +136,8 @@ void survey_replica(const BackupContext& context, wire::BackupItem& item) {
       .open_transactions = static_cast<uint32_t>(log.producers.transactions().open().size()),
       .bytes = log.bytes,
       .newest_ms = log.last_append_time_ms,
-      .checked_ms = checked_ms_of(context, *replica, question->began_ms)};
+      .checked_ms = checked_ms_of(context, *replica, question->began_ms),
+      .compacted_bytes = log.prefix ? log.prefix->bytes() : 0};
   add_retention_facts(context, *replica, *item.survey);
 }
 

@@ -114,7 +114,7 @@ void StateRecovery::raise_conditions() {
   for (const wire::TopicPartition& where : context_.catalog.recovering()) {
     if (context_.catalog.partition(where)->recovery.step != Step::kHeld) continue;
     return conditions.raise(condition_kind("retention-held"),
-                            "holds the retention of topic " +
+                            "holds the retention and compaction of topic " +
                                 context_.catalog.topic(where.topic)->name +
                                 ", because a forced recovery may have brought back an old config");
   }

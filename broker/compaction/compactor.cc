@@ -30,6 +30,13 @@ Error stop_error(const Replica& replica, Offset corrupt_end) {
   return {Code::kConflict, "compaction stops in " + stop_text(replica.spec, corrupt_end)};
 }
 
+/// A forced recovery may have brought back an old cleanup.policy.
+bool awaits_confirmation(const Catalog& catalog, const Replica& replica) {
+  const CatalogPartition* partition =
+      catalog.partition({replica.spec.topic, replica.spec.partition});
+  return partition != nullptr && partition->recovery.step != wire::PartitionRecovery::Step::kNone;
+}
+
 // One segment of each partition may not fit on a disk, and a full one has no room for a pass.
 CompactionRule hastened_by_low_space(CompactionRule rule, const Replica& leader,
                                      const PeerHealth& health) {
@@ -51,7 +58,9 @@ std::optional<CompactionRule> Compactor::rule_for(const Replica* replica) const 
       context_.turn.now < context_.broker_state.replays_catalog_until)
     return std::nullopt;
   const SettingMap settings = context_.catalog.settings_of(*topic, config.id);
-  if (!is_compacted(settings) || replica->has_remote()) return std::nullopt;
+  if (!is_compacted(settings) || awaits_confirmation(context_.catalog, *replica) ||
+      replica->has_remote())
+    return std::nullopt;
   CompactionRule rule{cleanup_policy_of(settings)};
   rule.segment_bytes = std::min<uint64_t>(
       config.store.segment_bytes,
@@ -86,6 +95,12 @@ wire::TrimAnswer::Item Compactor::request(const wire::TrimRequest::Item& asked) 
   const auto located = locator_.leading(asked.where);
   if (!located.replica) return {asked.where, located.error, {}, {}};
   const Replica& replica = *located.replica;
+  if (awaits_confirmation(context_.catalog, replica))
+    return refuse({Code::kConflict, "a forced recovery holds the compaction of \"" +
+                                        replica.spec.topic_name + "\": see `strandlog health`"});
+  if (!context_.broker_state.is_registered ||
+      context_.turn.now < context_.broker_state.replays_catalog_until)
+    return refuse({Code::kBusy, "the leader is still loading the catalog: retry"});
   if (!rule_for(&replica))
     return refuse({Code::kConflict, "topic \"" + replica.spec.topic_name +
                                         "\" does not have cleanup.policy=compact"});

@@ -223,7 +223,6 @@ class RecoveryEffects {
       SettingMap settings = takes_configs ? archived_.at(id)->settings : topic.settings;
       if (is_linked(topic)) settings[kLinkId] = topic.settings.at(kLinkId);
       const auto check = RetentionCheck::of(id, settings, configs(), config_, now_ms_);
-      if (is_compacted(configs().with_defaults(settings, config_.id))) name_compaction(topic);
       std::string limit;
       bool is_held = false;
       for_each_partition(topic, [&](const wire::TopicPartition& where) {
@@ -235,6 +234,14 @@ class RecoveryEffects {
             std::min<uint64_t>(log_of(where).uploaded_bytes, 2 * config_.archive.object_bytes);
         is_held |= check.was_exceeded(log);
       });
+      if (check.policy.compacts && is_held) {
+        plan_.note(effects::kHeld, "topic", topic.name,
+                   "it was not being compacted before the loss, so cleanup.policy=compact may be "
+                   "outdated: nothing is deleted until you set both retention.ms and "
+                   "retention.bytes with `strandlog topic set`");
+        continue;
+      }
+      if (check.policy.compacts) name_compaction(topic);
       if (limit.empty()) continue;
       if (is_held) {
         plan_.note(effects::kHeld, "topic", topic.name,

@@ -105,6 +105,35 @@ TEST_F(StateRecovery, ATopicThatExceededItsRecoveredLimitKeepsItsRecordsUntilThe
   world->cluster.expect_healthy();
 }
 
+TEST_F(StateRecovery, ARevivedCompactionPolicyIsHeld) {
+  begin();
+  const std::map<std::string, std::string> compacted{{"cleanup.policy", "compact"},
+                                                     {"segment.ms", "2000"}};
+  ASSERT_TRUE(admin().create_topic({"history", 1, 3, compacted}).ok());
+  world->create_point();
+  stop(3);
+  ASSERT_TRUE(admin().alter_topic({"history", {{"cleanup.policy", "delete"}}}).ok());
+  for (int first = 0; first < 600; first += 200) {
+    world->produce("history", first, 200);
+    world->cluster.run_ms(15'000);
+  }
+  world->lose_disks({1, 2});
+  ASSERT_TRUE(world->force_recovery());
+  const auto is_compacted = [&] {
+    return std::ranges::any_of(world->cluster.broker(3).store().replicas(), [](const auto& one) {
+      return one.second.spec.topic_name == "history" && one.second.prefix;
+    });
+  };
+
+  world->cluster.run_ms(40'000);
+  EXPECT_FALSE(is_compacted()) << "I54: an outdated policy has compacted the topic";
+  EXPECT_TRUE(has_condition("retention-held"));
+
+  ASSERT_TRUE(
+      admin().alter_topic({"history", {{"retention.ms", "-1"}, {"retention.bytes", "-1"}}}).ok());
+  EXPECT_TRUE(world->cluster.wait_for(60'000, is_compacted));
+}
+
 TEST_F(StateRecovery, ThePlanNamesOnlyTheGroupsThatCanRepeat) {
   begin();
   lift_limit();

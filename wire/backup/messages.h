@@ -135,6 +135,7 @@ struct ReplicaSurvey {
   /// Retention is known to have run after this time, and has left so many bytes from before it.
   int64_t checked_ms = 0;
   uint64_t checked_bytes = 0;
+  uint64_t compacted_bytes = 0;  ///< of its compacted prefix
   bool operator==(const ReplicaSurvey&) const = default;
 };
 
