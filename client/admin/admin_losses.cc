@@ -210,10 +210,11 @@ Result<void> AdminCore::write_off_catalog(const Answered& metadata, bool dry_run
 }
 
 Result<void> AdminCore::write_off(const std::string& topic, int32_t partition, ArchiveUse archive) {
-  const auto answer = what_is_known();
-  if (auto allowed = answer.ok() ? refuse_old_brokers(*answer) : Result<void>(); !allowed.ok())
+  const auto brokers = metadata({});
+  if (auto allowed = brokers.ok() ? refuse_old_brokers(*brokers) : Result<void>(); !allowed.ok())
     return allowed;
   if (topic == kCatalogTopic) {
+    const auto answer = what_is_known();
     if (answer.ok() && answer->catalog_leader == BrokerId{}) {
       return write_off_catalog(*answer, false, to_wire(archive));
     }

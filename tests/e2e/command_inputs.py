@@ -109,6 +109,10 @@ def test_profiles_are_read_as_text():
     write("home/strandlog/profile", f"server = {k.servers}\n# Zürich\n".encode("cp1252"))
     done = run("topic", "list", code=2, env={**k.env, "XDG_CONFIG_HOME": k.path("home")})
     holds("line 2 is not valid UTF-8", done.err)
+    os.remove(k.path("home/strandlog/profile"))
+    os.mkdir(k.path("home/strandlog/profile"))
+    done = run("topic", "list", code=2, servers=False, env={**k.env, "XDG_CONFIG_HOME": k.path("home")})
+    holds("cannot read the profile", done.err)
 
 
 def check_config(data, *more):

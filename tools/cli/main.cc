@@ -46,11 +46,8 @@ CommandLine command_line(int argc, char** argv) {
   auto text = read_text_file(line.profile_name, "the profile");
   if (text.ok()) {
     line.profile_text = std::move(*text);
-  } else if (::access(line.profile_name.c_str(), R_OK) == 0) {
-    line.profile_error = text.error();
   } else if (::access(line.profile_name.c_str(), F_OK) == 0) {
-    // Under another user's HOME the profile may be out of reach; it is not that user's then.
-    print_warning(text.error().text + "; ignoring it");
+    line.profile_error = text.error();
   }
   return line;
 }

@@ -1,6 +1,8 @@
 // Command: the one static table of what `strandlog` can do, and how an invocation is parsed.
 #include "tools/cli/frame/command.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
@@ -222,8 +224,10 @@ Result<void> add_profile(Invocation& invocation, const OptionValues& given,
     ASSIGN(path, profiles.path_of(invocation.profile));
     ASSIGN(text, profiles.read(invocation.profile));
   } else if (invocation.line.profile_error) {
-    // Without its servers, the command would act on whatever listens at the default address.
-    return *invocation.line.profile_error;
+    // Without its servers, the command would act on whatever listens at the default address. Under
+    // another user's HOME, a profile that may not be read is not meant if a server is given.
+    if (!given.has("server") || ::access(path.c_str(), R_OK) == 0)
+      return *invocation.line.profile_error;
   }
   // The profile says which cluster, not what a command does.
   OptionTable table = with_profile_options(global_options());
