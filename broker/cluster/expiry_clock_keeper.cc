@@ -79,7 +79,8 @@ void ExpiryClockKeeper::report() {
   counters[counter_name("expiry_clock_ahead_seconds")] = whole_seconds(clock.ahead_ms());
   counters[counter_name("expiry_clock_wait_seconds")] = whole_seconds(clock.remaining_wait_ms());
   if (clock.remaining_wait_ms() == 0) {
-    waits_since_.reset();
+    // After a crash, another jump must not continue this wait.
+    if (std::exchange(waits_since_, std::nullopt)) save();
     if (std::exchange(is_wait_reported_, false)) context_.reporter.tell(events::kExpiryResumed, {});
     return;
   }

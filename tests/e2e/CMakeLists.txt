@@ -22,6 +22,8 @@ add_executable(bank_worker bank_worker.cc)
 target_link_libraries(bank_worker PRIVATE strandlog_flags strandlog_client_core)
 add_executable(queue_worker queue_worker.cc)
 target_link_libraries(queue_worker PRIVATE strandlog_flags strandlog_client_core)
+add_executable(embedded_host embedded_host.cc)
+target_link_libraries(embedded_host PRIVATE strandlog_flags strandlog::broker)
 
 # tests/e2e/installed.py builds the examples with our warnings.
 list(JOIN STRANDLOG_WARNINGS " " warnings)

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """No single input deletes records: not a typed number, a broker's file, a clock or an unread copy."""
 
+import contextlib
 import glob
 import json
 import os
 import pathlib
 import subprocess
+import time
 
 import cases
 import cluster as c
@@ -119,12 +121,15 @@ def test_a_file_changes_the_retention_only_if_all_files_agree():
         c.wait_for("the records expire", lambda: not k.on_cluster("cat", "t", code=None).stdout)
 
 
+def faketime_library():
+    return glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0]
+
+
 def start_at(k, offset, *settings):
     """Restarts the only broker with a wall clock that is `offset` away, such as "+8d"."""
-    libraries = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
     if k.processes:
         k.stop()
-    clock = {"LD_PRELOAD": libraries[0], "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    clock = {"LD_PRELOAD": faketime_library(), "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
     k.start(1, "--retention.check.interval=100ms", *settings, env=clock)
     k.wait_healthy()
 
@@ -163,6 +168,39 @@ def test_the_wait_for_a_jump_continues_across_short_runs():
         # The clock has moved by the smallest lead of a wait that began on day 8.
         waits = c.wait_for("it waits for day 9", lambda: k.json("cluster", "info")["expiry_waits"])
         assert waits[0]["jump_ms"] == pytest.approx(86_400_000, abs=60_000)
+
+
+def test_an_embedded_broker_that_runs_five_minutes_a_day_expires_its_records():
+    """On default settings. Its clocks run faster, so that five minutes take two seconds."""
+    speed = 150
+
+    @contextlib.contextmanager
+    def day(number):
+        clock = {
+            "LD_PRELOAD": faketime_library(),
+            "FAKETIME": f"+{number}d x{speed}",
+            "FAKETIME_DONT_FAKE_MONOTONIC": "0",
+        }
+        words = [f"{c.BIN}/embedded_host", k.path("data"), "disk.stall=10m"]
+        with subprocess.Popen(
+            words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=k.env | clock
+        ) as host:
+            yield ("-s", host.stdout.readline().decode().strip())
+        assert host.returncode == 0
+
+    with Daemons() as k:
+        with day(0) as server:
+            pathlib.Path(k.path("input")).write_text("old\n")
+            with open(k.path("input")) as records:
+                k.run(*server, "produce", "t", "--create", stdin=records)
+        for number in range(1, 40):
+            with day(number) as server:
+                time.sleep(300 / speed)
+                is_kept = bool(k.run(*server, "cat", "t").stdout)
+            assert is_kept or number >= 7
+            if not is_kept:
+                return
+        pytest.fail("the record has not expired")
 
 
 def corrupt(k, broker, value):

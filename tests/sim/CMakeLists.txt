@@ -82,6 +82,7 @@ strandlog_test(sim_test
     cpu_limit_test.cc
     damage_test.cc
     deletion_test.cc
+    expiry_seeds_test.cc
     effects_test.cc
     ends_test.cc
     feature_levels_test.cc

@@ -3,6 +3,7 @@
 
 #include <array>
 
+#include "store/format/segment_format.h"
 #include "tests/sim/story.h"
 #include "wire/codec.h"
 
@@ -126,6 +127,71 @@ TEST(Deletion, KeepsTheOnlyGoodCopy) {
     tell([&] { return only_one_replica_is_good(good); });
   }
 }
+
+/// The only replica moves to a disk that corrupts the first segment that it gets.
+std::vector<std::string> the_target_of_a_move_is_corrupt() {
+  Story story;
+  story.send(0, 6 * kRecordsPerSend);
+  client::AdminCore admin = story.cluster.admin();
+  const auto has_settled = [&] {
+    const auto moves = admin.list_moves();
+    const auto topic = admin.describe_topic("t");
+    return moves.ok() && moves->empty() && topic.ok() &&
+           topic->partitions.at(0).replicas.size() == 1;
+  };
+  story.expect(admin.set_replication("t", 1).ok(), "the replication factor is refused");
+  story.expect_soon(has_settled, "the old replicas stay");
+  story.wait_ms(3000);
+  const size_t from = story.leader(0), to = from % 3 + 1;
+  bool is_corrupt = false;
+  std::function<void()> corrupt = [&] {
+    const store::ReplicaState* log = story.find_replica(to, 0);
+    for (const std::string& path : story.disk(to).files()) {
+      if (is_corrupt || log == nullptr ||
+          !path.starts_with(store::segment_directory(log->spec.uid) + "/") ||
+          story.disk(to).bytes_of(path).size() < 2 * store::kPageBytes)
+        continue;
+      story.disk(to).flip(path, 5000);
+      is_corrupt = true;
+    }
+    if (!is_corrupt) story.cluster.schedule().after_us(100, corrupt);
+  };
+  corrupt();
+  story.expect(
+      admin.move_replica("t", 0, static_cast<int32_t>(from), static_cast<int32_t>(to), false).ok(),
+      "the move is refused");
+  story.expect_soon([&] { return is_corrupt && has_settled(); }, "the move does not end");
+  if (!story.cluster.violations().empty()) return story.cluster.violations();
+  story.kill(to);  // so that it reads from its disk
+  story.start(to);
+  story.read();
+  story.expect(story.cluster.violations().empty(), "I62: the only good copy was deleted");
+  return story.cluster.violations();
+}
+
+TEST(Deletion, KeepsTheSourceOfAMoveUntilItsTargetIsWhole) {
+  tell(the_target_of_a_move_is_corrupt);
+}
+
+std::vector<std::string> a_record_to_compact_is_corrupt() {
+  Story story(1);
+  story.send(0, 6 * kRecordsPerSend);
+  story.wait_ms(3000);
+  story.disk(1).flip(story.segment(1, 0, 1), 5000);
+  story.expect(
+      story.cluster.admin()
+          .alter_topic({"t", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1000"}}})
+          .ok(),
+      "the policy is refused");
+  story.wait_ms(60'000);
+  const Offset compacted = log_start_of(story, 0);
+  story.expect(compacted > Offset{}, "the part before the corruption is not compacted");
+  story.expect(compacted.value < uint64_t{6} * kRecordsPerSend,
+               "I62: compaction has dropped a corrupt record");
+  return story.cluster.violations();
+}
+
+TEST(Deletion, CompactionStopsAtCorruption) { tell(a_record_to_compact_is_corrupt); }
 
 std::vector<std::string> a_commit_from_outside_is_delayed() {
   Story story;

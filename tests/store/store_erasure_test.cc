@@ -61,7 +61,8 @@ class StoreErasure : public testing::Test {
   }
   bool is_on_disk(const std::vector<uint8_t>& entry) const {
     return std::ranges::any_of(disk_.files(), [&](const std::string& path) {
-      return !std::ranges::search(disk_.bytes_of(path), entry).empty();
+      const std::vector<uint8_t> bytes = disk_.bytes_of(path);
+      return !std::ranges::search(bytes, entry).empty();
     });
   }
   void expect_whole_after_a_power_cut(uint64_t seed) {
@@ -121,13 +122,16 @@ TEST_F(StoreErasure, KeepsASegmentWithACorruptEntryUntilItIsRepaired) {
   append(100);
   poll(100);
   const std::string path = segment_file_path(Uid{1}, {Index{1}, Term{1}});
+  const std::vector<uint8_t> bytes = disk_.bytes_of(path);
+  const auto found = std::ranges::search(bytes, tested_->model.replicas.at(Uid{1}).entries.at(20));
+  const auto position = static_cast<uint64_t>(found.begin() - bytes.begin()) + 500;
   const auto entry = trim(10);
-  disk_.flip(path, 40'500);
+  disk_.flip(path, position);
   erase();
   EXPECT_EQ(store().unerased().failed_segments, 1U);
   EXPECT_EQ(disk_.list(segment_directory(Uid{1}))->size(), 2U) << "the copy is left";
 
-  disk_.flip(path, 40'500);
+  disk_.flip(path, position);
   erase();
   EXPECT_EQ(store().unerased().failed_segments, 0U);
   EXPECT_FALSE(is_on_disk(entry));

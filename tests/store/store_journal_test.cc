@@ -31,6 +31,13 @@ TEST(StoreJournal, ThatIsRenewedNeedsNothingOfWhatItHeld) {
   expect_whole_after_a_start(f);
 }
 
+void trim_one_entry(FilledStore& f) {
+  while (!f.store().may_trim()) f.modelled.poll();
+  f.modelled.trim(1, f.store().replicas().at(Uid{1}).start.index.value + 1);
+  f.modelled.submit();
+  EXPECT_TRUE(f.modelled.settle());
+}
+
 /// Erases one page per step, for at most `max_steps`. Returns the steps that it took.
 int erase_in_steps(FilledStore& f, int max_steps = 100'000) {
   int steps = 0;
@@ -43,15 +50,19 @@ int erase_in_steps(FilledStore& f, int max_steps = 100'000) {
 
 TEST(StoreJournal, IsErasedOnlyWhereItWasWrittenSinceTheLastErasure) {
   FilledStore f;
+  trim_one_entry(f);
   const int first = erase_in_steps(f);
   ASSERT_LT(first, 100'000);
+  trim_one_entry(f);
   erase_in_steps(f);
+  trim_one_entry(f);
   EXPECT_LT(erase_in_steps(f), first / 3);
   expect_whole_after_a_start(f);
 }
 
 TEST(StoreJournal, OpensWholeAfterAPowerCutAtAnyStepOfAnErasure) {
   FilledStore f;
+  trim_one_entry(f);
   for (bool is_erasing = true; is_erasing;) {
     is_erasing = erase_in_steps(f, 1) == 1;
     FakeDisk disk = f.disk;

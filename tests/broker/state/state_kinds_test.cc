@@ -107,7 +107,8 @@ TEST(StateKinds, PendingOffsetsCommitOnlyWithTheirOwnTransaction) {
 
 TEST(StateKinds, OnlyWhatRetentionHadTimeToDeleteIsEvidenceOfANewerConfig) {
   constexpr int64_t kHourMs = 3'600'000, kNowMs = 1000 * kHourMs;
-  const RetentionCheck by_size{.bytes = 1 << 20}, by_age{.ms = kHourMs, .segment_ms = 5 * kHourMs};
+  const RetentionCheck by_size{.bytes = 1 << 20},
+      by_age{.ms = kHourMs, .policy = {.segment_ms = 5 * kHourMs}};
   const auto log = [&](int64_t oldest_hours, int64_t newest_hours, uint64_t checked_bytes) {
     return wire::ReplicaSurvey{.bytes = 3U << 20,
                                .oldest_ms = kNowMs - oldest_hours * kHourMs,
@@ -124,6 +125,22 @@ TEST(StateKinds, OnlyWhatRetentionHadTimeToDeleteIsEvidenceOfANewerConfig) {
   EXPECT_TRUE(by_age.was_exceeded(log(2, 2, 0)));
   EXPECT_EQ(by_age.deleting_config(log(3, 0, 0), kNowMs), "retention.ms=3600000");
   EXPECT_EQ(by_age.deleting_config(log(0, 0, 0), kNowMs), "");
+}
+
+TEST(StateKinds, OnlyAPassThatWasLongOverdueIsEvidenceOfAnotherCleanupPolicy) {
+  const RetentionCheck check{.policy = {.compacts = true, .segment_ms = 1000},
+                             .segment_bytes = 100};
+  const auto is_evidence = [&](int64_t age_ms, uint64_t bytes, uint64_t compacted_bytes) {
+    return check.was_exceeded({.oldest_ms = 1,
+                               .checked_ms = 1 + age_ms,
+                               .checked_bytes = bytes,
+                               .compacted_bytes = compacted_bytes});
+  };
+  EXPECT_FALSE(is_evidence(900, 200, 0));
+  EXPECT_TRUE(is_evidence(1100, 0, 0));
+  EXPECT_TRUE(is_evidence(0, 300, 0));
+  EXPECT_FALSE(is_evidence(5000, 3000, 1000));
+  EXPECT_TRUE(is_evidence(5000, 3300, 1000));
 }
 
 TEST(StateKinds, AHugePlanFitsAResponseAndSaysWhatItLacks) {
