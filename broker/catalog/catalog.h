@@ -285,7 +285,9 @@ class Catalog {
   void apply_one(const wire::catalog::InviteBroker& command);
   void apply_one(const wire::catalog::SetBrokerCount& command);
   void apply_one(const wire::catalog::ReportLifetimes& command);
-  void update_lifetimes();
+  /// `restated` has the bits of the settings that a broker has just given a new value. No other one
+  /// gets shorter, so that the removal of a broker deletes nothing.
+  void update_lifetimes(uint32_t restated = 0);
   void note_removal(BrokerId broker, const StoreId& store);
   void unbar_returned_replicas();
   void begin_recovery(const wire::TopicPartition& where, CatalogPartition& partition,

@@ -51,7 +51,7 @@ TEST_F(LifetimesTest, AValueChangesOnlyWhenEveryBrokerStatesIt) {
   EXPECT_EQ(retention(), 5);
 }
 
-TEST_F(LifetimesTest, ABrokerCountsFromItsRegistrationToItsRemoval) {
+TEST_F(LifetimesTest, ABrokerCountsFromItsRegistrationAndItsRemovalShortensNothing) {
   agree_on(100);
   join(4);
   agree_on(5);
@@ -61,6 +61,10 @@ TEST_F(LifetimesTest, ABrokerCountsFromItsRegistrationToItsRemoval) {
   EXPECT_TRUE(catalog_.brokers().at(BrokerId{4}).lifetimes);
   apply(wire::catalog::WantBroker{BrokerId{4}, wire::Wanted::kLeaving});
   apply(wire::catalog::ForgetBroker{BrokerId{4}, {}});
+  report(1, 5);
+  EXPECT_EQ(retention(), 100);
+  report(1, 5, false);
+  report(1, 5);
   EXPECT_EQ(retention(), 5);
 }
 
