@@ -11,9 +11,11 @@ bool RemovalGate::may_remove(const Replica& leader, const CatalogPartition& part
   const wire::CatalogReplica* leaving = move.from == Uid{} ? nullptr : partition.find(move.from);
   if (leaving == nullptr || catalog_.is_lost(*leaving) || health_.is_faulty(*leaving)) return true;
   std::vector<wire::CatalogReplica> remaining = partition.copies_made();
-  std::erase(remaining, *leaving);
+  std::erase_if(remaining, [&](const wire::CatalogReplica& replica) {
+    return replica == *leaving || catalog_.is_lost(replica) || health_.is_faulty(replica);
+  });
   if (remaining.size() >= ReadBacks::kEnoughReplicas) return true;
-  if (!leader.group->committed_in_term()) return false;
+  if (remaining.empty() || !leader.group->committed_in_term()) return false;
 
   Goal& goal = goals_[partition.group];
   if (goal.leaving != move.from) goal = {move.from, leader.commit};

@@ -65,11 +65,10 @@ void LostSpace::look(Shard& shard, Time now) {
     reclaimable += one.cluster == shard.cluster() ? bytes_[one.store] : 0;
   shard.set_counter(counter_name("disk_reclaimable_bytes"), reclaimable);
   const bool has_place = left_.size() < store::DataDirectory::kMostLost;
-  if (!has_place && shard.has_all_copies()) need_ = "the limit of quarantined stores is reached";
-  if (shard.is_full()) need_ = "the disk is full";
-  if (!need_ || !are_remaining_replicas_read(shard)) return;
-  remove(next->store, *need_);
-  need_.reset();
+  if (!shard.is_full() && (has_place || !shard.has_all_copies())) return read_.clear();
+  if (!are_remaining_replicas_read(shard)) return;
+  remove(next->store,
+         shard.is_full() ? "the disk is full" : "the limit of quarantined stores is reached");
   read_.clear();
   shard.forget_quarantined(path_of(next->store));
   left_.erase(next);

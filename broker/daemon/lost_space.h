@@ -43,8 +43,7 @@ class LostSpace {
   Time next_look_;
   Index checked_at_;  ///< the catalog that needed none of the stores
   std::optional<Time> spare_since_;
-  std::optional<std::string> need_;  ///< why the next store is to go, once that is safe
-  std::set<Uid> read_;               ///< for that
+  std::set<Uid> read_;  ///< for that
   std::atomic<bool> is_removing_ = false;
   std::jthread remover_;
 };

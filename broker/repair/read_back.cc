@@ -61,8 +61,15 @@ bool ReadBackReader::read(const Replica& replica, Log& log) {
   request.read_class = store::ReadClass::kRebuild;
   store::ReadResult from_memory;
   const auto is_ready = context_.store.read(request, ticket_, from_memory);
-  if (is_ready.ok() && *is_ready) context_.store.write_to_segment(replica.spec.uid);
-  return is_ready.ok() && !*is_ready;
+  if (!is_ready.ok() || !*is_ready) return is_ready.ok();
+  // A full disk may be waiting for this very deletion, and will write the entries from memory.
+  if (const auto room = context_.store.room_for(1);
+      !room.ok() && room.error().code == Code::kDiskFull) {
+    log.next = std::max(log.next, from_memory.last.plus(1));
+  } else {
+    context_.store.write_to_segment(replica.spec.uid);
+  }
+  return false;
 }
 
 void ReadBackReader::on_read(const store::ReadDone& event) {
