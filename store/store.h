@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -397,15 +398,18 @@ class Store {
     size_t failed_segments = 0;  ///< a corrupt entry or a lack of space has stopped their rewrite
   };
   virtual Unerased unerased() const = 0;
-  struct ErasureStep {
-    uint64_t bytes = 0;  ///< to overwrite in the journal, and to copy of a segment
-    /// A build below feature level 24 must not open the store afterwards.
-    bool rewrites_segments = false;
-    bool retries_segments = false;
+  /// One step of overwriting all that the journal's files held when the erasure began, which is at
+  /// the first step. It writes at most `bytes`. False once the erasure is complete.
+  virtual bool erase_journal(uint64_t bytes) = 0;
+  struct RewriteStep {
+    uint64_t bytes = 0;
+    /// Whether this log's trimmed records from this offset on must not stay in its first segment.
+    std::function<bool(const ReplicaState&, Offset)> is_needed;
+    bool retries_failed = false;
   };
-  /// One step of removing what was deleted before the erasure began, which is at the first step.
-  /// False once the erasure has ended.
-  virtual bool erase(const ErasureStep& step) = 0;
+  /// One step of rewriting the first segments of the logs that were trimmed before the first step.
+  /// False once all have been tried. A build below feature level 24 must not open the store then.
+  virtual bool rewrite_segments(const RewriteStep& step) = 0;
   /// Paths of journal files that somebody else has removed or cut short since the last call. If
   /// they held rounds, a base image is made whatever else waits. Reads the directory.
   virtual std::vector<std::string> find_deleted_journal_files() = 0;

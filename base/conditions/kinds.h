@@ -43,7 +43,7 @@ inline constexpr ConditionKind kConditionKinds[] = {
     {"disk-full", "runbooks/disks.md#a-disk-is-full", "The broker rejects writes"},
     {"disk-slow", "runbooks/disks.md#a-disk-stalls", "The disk has stalled in the last 20 seconds"},
     {"erasure-overdue", "runbooks/disks.md#deleted-records-stay-on-disk",
-     "Deleted records are still in the broker's files 6 hours after their removal was due", 1000},
+     "The removal of deleted records from the broker's files has taken 18 hours", 1000},
     {"group-limit", "runbooks/clients.md#a-limit-is-reached",
      "A consumer group is refused because of its size", 60'000},
     {"internal-replicas-missing", "runbooks/replication.md#a-replica-is-out-of-sync",

@@ -29,7 +29,8 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
       compactor({context.config, context.turn, context.store, context.replicas, context.catalog,
                  context.health, space, context.metrics, context.broker_state},
                 context.locator, context.reporter, worker),
-      eraser(context.turn, context.store, context.catalog, context.reporter.conditions()),
+      eraser(context.turn, context.store, context.replicas, context.catalog,
+             context.reporter.conditions()),
       queues(Queues::create(context, log, remote.sizes, pool)) {}
 
 void PartitionServices::on_read(const store::ReadDone& event) {

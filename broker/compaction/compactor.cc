@@ -17,6 +17,7 @@ constexpr int64_t kKeepSuspendedMs = 600'000;
 constexpr uint64_t kSmallestDirtySegment = 256u << 10;
 
 constexpr int64_t kReportCorruptionMs = 1000;
+constexpr int64_t kErasingPassMs = int64_t{6} * 3'600'000;
 
 std::string stop_text(const store::ReplicaSpec& spec, Offset corrupt_end) {
   return spec.topic_name + "/" + std::to_string(spec.partition) +
@@ -211,7 +212,9 @@ void Compactor::decide(Replica& replica, const CompactionRule& rule) {
   const Offset stable_end = replica.stable().end;
   const bool is_dirty = stable_end > clean_end_of(log);
   const bool is_requested = known.requested > clean_end_of(log) && !known.outcome;
-  const bool is_forced = (is_dirty && (is_requested || known.has_backlog)) ||
+  const bool erases = log.prefix && rule.deleted_below > log.prefix->start &&
+                      context_.turn.now >= known.next_erasure;
+  const bool is_forced = erases || (is_dirty && (is_requested || known.has_backlog)) ||
                          (known.accepts_loss && known.corrupt_end && !known.outcome);
   const bool resumes =
       suspended_ && suspended_->uid() == replica.spec.uid && suspended_->applies_to(replica, rule);
@@ -241,6 +244,7 @@ void Compactor::decide(Replica& replica, const CompactionRule& rule) {
   if (!resumes) {
     began_ = context_.turn.now;
     has_pass_stopped_ = false;
+    if (erases) known.next_erasure = began_.plus_ms(kErasingPassMs);
   }
   context_.replicas.trim_gate().hold(replica.spec.uid, {kCompactionHold});
 }

@@ -35,6 +35,7 @@ class Compactor {
  private:
   /// What the broker remembers of a partition that it leads.
   struct Known {
+    Time next_erasure;  ///< until then, a few trimmed records in the prefix start no pass
     std::optional<std::pair<Offset, int64_t>> oldest_dirty;  ///< an offset and its append time
     std::optional<Offset> requested;      ///< a client waits for compaction up to here
     std::optional<Result<void>> outcome;  ///< of the pass for that request

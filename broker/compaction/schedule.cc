@@ -60,7 +60,6 @@ bool is_compaction_due(const CompactionRule& rule, const store::ReplicaState& lo
       age_ms - policy.min_lag_ms < policy.min_lag_ms / 2)
     return false;
   if (log.prefix && has_expired_parts(rule, *log.prefix, stable_end, now_ms)) return true;
-  if (log.prefix && rule.deleted_below > log.prefix->start) return true;
   if (log.prefix &&
       log.prefix->bytes_below(first_retained(rule, *log.prefix)) > log.prefix->bytes() / 4)
     return true;

@@ -10,9 +10,12 @@ constexpr int64_t kMeasureLoadMs = 2000;
 constexpr uint64_t kIdleBytes = 256u << 10;  // in that time
 // Deletions that follow each other share one erasure.
 constexpr int64_t kIdleDelayMs = 15'000, kBusyDelayMs = int64_t{6} * 3'600'000;
-constexpr int64_t kRetryRewriteMs = 3'600'000, kErasureOverdueMs = int64_t{6} * 3'600'000;
+// Nobody knows how long the previous process has waited.
+constexpr int64_t kFirstBusyDelayMs = 300'000;
+constexpr int64_t kRetryRewriteMs = 3'600'000;
+constexpr int64_t kErasureOverdueMs = int64_t{24} * 3'600'000 - kBusyDelayMs;
 // In one tick. The first takes a journal of the default size in 13 seconds.
-constexpr uint64_t kIdleStepBytes = 1u << 20, kBusyStepBytes = 64u << 10;
+constexpr uint64_t kIdleStepBytes = 1u << 20, kBusyStepBytes = 128u << 10;
 }  // namespace
 
 void Eraser::measure_load() {
@@ -22,39 +25,45 @@ void Eraser::measure_load() {
   is_idle_ = bytes - std::exchange(written_bytes_, bytes) < kIdleBytes;
 }
 
+bool Eraser::is_running(Job& job, bool is_due) const {
+  if (job.running_since || !is_due) return job.running_since.has_value();
+  const Time due = job.due_since.value_or(turn_.now);
+  const int64_t busy_delay_ms = job.has_run ? kBusyDelayMs : kFirstBusyDelayMs;
+  job.due_since = due;
+  if (turn_.now >= due.plus_ms(is_idle_ ? kIdleDelayMs : busy_delay_ms))
+    job = {{}, turn_.now, true};
+  return job.running_since.has_value();
+}
+
 void Eraser::tick() {
   if (turn_.now >= next_measure_) measure_load();
-  if (!running_since_) begin();
-  step_.bytes = is_idle_ ? kIdleStepBytes : kBusyStepBytes;
-  if (running_since_ && !store_.erase(step_)) running_since_.reset();
-  report_delays();
-}
-
-void Eraser::begin() {
   const store::Store::Unerased unerased = store_.unerased();
-  step_.rewrites_segments = catalog_.feature_level() >= kLevelRewrittenSegments;
-  step_.retries_segments = unerased.failed_segments > 0 && turn_.now >= next_retry_;
-  if (!unerased.in_journal && !(unerased.in_segments && step_.rewrites_segments) &&
-      !step_.retries_segments)
-    return;
-  if (!due_since_) due_since_ = turn_.now;
-  if (turn_.now < due_since_->plus_ms(is_idle_ ? kIdleDelayMs : kBusyDelayMs)) return;
-  if (step_.retries_segments) next_retry_ = turn_.now.plus_ms(kRetryRewriteMs);
-  running_since_ = turn_.now;
-  due_since_.reset();
-}
-
-void Eraser::report_delays() {
-  if (store_.unerased().failed_segments == 0) {
-    failing_since_.reset();
-  } else if (!failing_since_) {
-    failing_since_ = turn_.now;
-  }
-  for (const std::optional<Time>& since : {running_since_, failing_since_}) {
+  if (is_running(journal_, unerased.in_journal) &&
+      !store_.erase_journal(is_idle_ ? kIdleStepBytes : kBusyStepBytes))
+    journal_.running_since.reset();
+  if (catalog_.feature_level() >= kLevelRewrittenSegments) rewrite_segments(unerased);
+  for (const auto& since : {journal_.running_since, segments_.running_since, failing_since_}) {
     if (since && turn_.now >= since->plus_ms(kErasureOverdueMs))
       conditions_.raise(condition_kind("erasure-overdue"),
-                        "has not been able to remove deleted records from its files for 6 hours");
+                        "has been trying to remove deleted records from its files for 18 hours");
   }
+}
+
+// Retention also cuts inside the segments of followers. Its next trim takes the rest.
+void Eraser::rewrite_segments(const store::Store::Unerased& unerased) {
+  const bool has_failed = unerased.failed_segments > 0;
+  failing_since_ = has_failed ? std::optional(failing_since_.value_or(turn_.now)) : std::nullopt;
+  const bool retries = has_failed && turn_.now >= next_retry_;
+  if (!is_running(segments_, unerased.in_segments || retries)) return;
+  const auto is_needed = [this](const store::ReplicaState& log, Offset from) {
+    const auto replica = replicas_.all().find(log.spec.uid);
+    return log.prefix != nullptr ||
+           (replica != replicas_.all().end() && replica->second.deleted_below > from);
+  };
+  if (store_.rewrite_segments({is_idle_ ? kIdleStepBytes : kBusyStepBytes, is_needed, retries}))
+    return;
+  segments_.running_since.reset();
+  if (retries) next_retry_ = turn_.now.plus_ms(kRetryRewriteMs);
 }
 
 }  // namespace strandlog::broker

@@ -6,6 +6,7 @@
 #include "broker/catalog/catalog.h"
 #include "broker/common/conditions.h"
 #include "broker/common/turn.h"
+#include "broker/replication/replicas.h"
 #include "store/store.h"
 
 namespace strandlog::broker {
@@ -15,24 +16,34 @@ namespace strandlog::broker {
 /// slowly.
 class Eraser {
  public:
-  Eraser(const Turn& turn, store::Store& store, const Catalog& catalog, Conditions& conditions)
-      : turn_(turn), store_(store), catalog_(catalog), conditions_(conditions) {}
+  Eraser(const Turn& turn, store::Store& store, const Replicas& replicas, const Catalog& catalog,
+         Conditions& conditions)
+      : turn_(turn),
+        store_(store),
+        replicas_(replicas),
+        catalog_(catalog),
+        conditions_(conditions) {}
 
   void tick();
 
  private:
+  struct Job {
+    std::optional<Time> due_since;
+    std::optional<Time> running_since;
+    bool has_run = false;
+  };
+
   void measure_load();
-  /// Begins an erasure if one is due.
-  void begin();
-  void report_delays();
+  /// Starts the job once it has been due for long enough.
+  bool is_running(Job& job, bool is_due) const;
+  void rewrite_segments(const store::Store::Unerased& unerased);
 
   const Turn& turn_;
   store::Store& store_;
+  const Replicas& replicas_;
   const Catalog& catalog_;
   Conditions& conditions_;
-  store::Store::ErasureStep step_;
-  std::optional<Time> due_since_;
-  std::optional<Time> running_since_;
+  Job journal_, segments_;
   std::optional<Time> failing_since_;  ///< some segment could not be rewritten
   Time next_retry_;
   Time next_measure_;

@@ -90,7 +90,8 @@ class ShardStore final : public Store {
   Unerased unerased() const override {
     return {erasure_.is_wanted, !erasure_.trimmed.empty(), erasure_.failed.size()};
   }
-  bool erase(const ErasureStep& step) override;
+  bool erase_journal(uint64_t bytes) override;
+  bool rewrite_segments(const RewriteStep& step) override;
   bool lacks_journal() const override { return newest_image_ < deleted_until_; }
   std::vector<std::string> find_deleted_journal_files() override;
   bool is_ready() const override {
@@ -203,9 +204,8 @@ class ShardStore final : public Store {
 
   // ---- store_erasure.cc
   void note_deletion(Uid uid);
-  void rewrite_segments(uint64_t bytes);
-  /// False if the log's first segment is still being written.
-  bool begin_rewrite(Uid uid);
+  /// False if it has to wait.
+  bool begin_rewrite(Uid uid, const RewriteStep& step);
   void continue_rewrite(uint64_t bytes);
 
   // ---- space, in store_background.cc; reading, in store_reading.cc
@@ -264,11 +264,12 @@ class ShardStore final : public Store {
   bool failed_ = false;
   struct Erasure {
     bool is_wanted = false;  ///< the journal has records that were deleted after the last one began
-    bool is_running = false;
-    RoundNumber deleted_in;  ///< has the latest trim or death
-    /// Logs whose first segment may have trimmed entries: for the next erasure, for the running
+    bool is_running = false;  ///< in the journal
+    RoundNumber deleted_in;   ///< has the latest trim or death
+    /// Logs whose first segment may have trimmed entries: for the next rewrite, for the running
     /// one, and those that could not be rewritten.
     std::set<Uid> trimmed, queue, failed;
+    RoundNumber queued_in;
   };
   Erasure erasure_;
   struct Space {  ///< the disk's free bytes, and what had been handed to it when they were read

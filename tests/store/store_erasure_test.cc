@@ -9,8 +9,6 @@
 namespace strandlog::store {
 namespace {
 
-constexpr Store::ErasureStep kSmallStep{8u << 10, true, true};
-
 /// One log of entries of about 1 KiB, in segments of 64 KiB.
 class StoreErasure : public testing::Test {
  protected:
@@ -53,9 +51,17 @@ class StoreErasure : public testing::Test {
     commit();
     return entry;
   }
-  void erase(const Store::ErasureStep& step = kSmallStep) {
+  /// False once nothing is left to do.
+  bool step(bool is_needed = true) {
+    constexpr uint64_t kBytes = 8u << 10;
+    if (is_erasing_ || store().unerased().in_journal) is_erasing_ = store().erase_journal(kBytes);
+    return store().rewrite_segments(
+               {kBytes, [is_needed](const ReplicaState&, Offset) { return is_needed; }, true}) ||
+           is_erasing_;
+  }
+  void erase(bool is_needed = true) {
     int steps = 0;
-    for (; steps < 10'000 && store().erase(step); ++steps) poll(2);
+    for (; steps < 10'000 && step(is_needed); ++steps) poll(2);
     EXPECT_LT(steps, 10'000);
     poll(2000);
   }
@@ -77,6 +83,7 @@ class StoreErasure : public testing::Test {
   FakeDisk disk_;
   StoreOptions options_;
   std::unique_ptr<ModelledStore> tested_;
+  bool is_erasing_ = false;
 };
 
 TEST_F(StoreErasure, RemovesTrimmedEntriesFromAnEndedAndFromAnOpenSegment) {
@@ -85,9 +92,10 @@ TEST_F(StoreErasure, RemovesTrimmedEntriesFromAnEndedAndFromAnOpenSegment) {
   for (const uint64_t to : {10, 90}) {
     store().write_to_segment(Uid{1});
     poll(100);
+    const auto expired = trim(to - 1);
+    erase(false);
+    EXPECT_TRUE(is_on_disk(expired)) << "a segment was rewritten without need";
     const auto entry = trim(to);
-    erase({kSmallStep.bytes, false});
-    EXPECT_TRUE(is_on_disk(entry)) << "it must wait for the feature level";
     ASSERT_TRUE(store().unerased().in_segments);
     erase();
     EXPECT_FALSE(is_on_disk(entry));
@@ -100,15 +108,16 @@ TEST_F(StoreErasure, SurvivesAPowerCutAtAnyStepBesideAppendsAndTrims) {
   for (const uint64_t direct_bytes : {0, 4096}) {
     tested_.reset();
     disk_ = {};
+    is_erasing_ = false;
     open(direct_bytes);
     append(100);
     std::vector<uint8_t> entry;
-    for (uint64_t step = 0; step < 400; ++step) {
-      if (step % 37 == 0) entry = trim(3 + step / 3);
-      if (step % 11 == 0) append(8);
-      store().erase(kSmallStep);
+    for (uint64_t turn = 0; turn < 400; ++turn) {
+      if (turn % 37 == 0) entry = trim(3 + turn / 3);
+      if (turn % 11 == 0) append(8);
+      step();
       poll(2);
-      expect_whole_after_a_power_cut(step);
+      expect_whole_after_a_power_cut(turn);
       if (HasFatalFailure()) return;
     }
     erase();

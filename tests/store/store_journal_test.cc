@@ -41,7 +41,7 @@ void trim_one_entry(FilledStore& f) {
 /// Erases one page per step, for at most `max_steps`. Returns the steps that it took.
 int erase_in_steps(FilledStore& f, int max_steps = 100'000) {
   int steps = 0;
-  for (; steps < max_steps && f.store().erase({kPageBytes}); ++steps) {
+  for (; steps < max_steps && f.store().erase_journal(kPageBytes); ++steps) {
     f.modelled.poll();
     EXPECT_TRUE(f.modelled.settle());
   }

@@ -128,8 +128,9 @@ TEST_F(CompactionSchedule, TheCopiesOfAbandonedStepsAreFreedWithoutDirtyRecords)
 }
 
 TEST_F(CompactionSchedule, DeletedRecordsAreFreedWithoutDirtyOnes) {
+  rule_.deleted_below = Offset{59};
   EXPECT_FALSE(is_due(1, 100));
-  rule_.deleted_below = Offset{1};
+  rule_.deleted_below = Offset{60};
   EXPECT_TRUE(is_due(1, 100));
 }
 
