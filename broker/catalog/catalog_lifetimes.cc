@@ -11,9 +11,10 @@ void Catalog::apply_one(const wire::catalog::ReportLifetimes& command) {
   if (found == brokers_.end()) return;
   const auto before = std::exchange(found->second.lifetimes, command.report);
   uint32_t restated = 0;
+  // A new broker's first report changes no file, so it confirms no shorter value.
   for (const LifetimeSetting& setting : kLifetimeSettings) {
-    if (!before || !setting.is_stated_in(*before) ||
-        before->values.*setting.field != command.report.values.*setting.field)
+    if (before && (!setting.is_stated_in(*before) ||
+                   before->values.*setting.field != command.report.values.*setting.field))
       restated |= setting.bit;
   }
   changes_.brokers.insert(command.broker);

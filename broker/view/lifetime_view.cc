@@ -81,11 +81,17 @@ void LifetimeView::report_disagreement(const wire::Lifetimes& agreed) const {
     const TopicConfig* row = find_topic_config(setting.name);
     if (row != nullptr && context_.catalog.configs().of({}).contains(std::string(row->synonym)))
       continue;  // the files have no effect
-    context_.reporter.conditions().raise(condition_kind("retention-differs"),
-                                         "sets " + std::string(setting.name) + " to " +
-                                             std::to_string(own.values.*setting.field) + ", but " +
-                                             std::to_string(agreed.*setting.field) +
-                                             " applies until every broker sets the same value");
+    const bool do_all_agree = std::ranges::all_of(context_.catalog.brokers(), [&](const auto& one) {
+      const auto& report = one.second.lifetimes;
+      return report && setting.is_stated_in(*report) &&
+             report->values.*setting.field == own.values.*setting.field;
+    });
+    context_.reporter.conditions().raise(
+        condition_kind("retention-differs"),
+        "sets " + std::string(setting.name) + " to " + std::to_string(own.values.*setting.field) +
+            ", but " + std::to_string(agreed.*setting.field) +
+            (do_all_agree ? " applies until you confirm the change: a removed broker kept more"
+                          : " applies until every broker sets the same value"));
   }
 }
 

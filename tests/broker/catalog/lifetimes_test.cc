@@ -68,6 +68,17 @@ TEST_F(LifetimesTest, ABrokerCountsFromItsRegistrationAndItsRemovalShortensNothi
   EXPECT_EQ(retention(), 5);
 }
 
+TEST_F(LifetimesTest, ReplacingTheBrokerThatKeptMoreShortensNothing) {
+  report(1, 5);
+  report(2, 5);
+  report(3, 100);
+  apply(wire::catalog::WantBroker{BrokerId{3}, wire::Wanted::kLeaving});
+  apply(wire::catalog::ForgetBroker{BrokerId{3}, {}});
+  join(4);
+  report(4, 5);
+  EXPECT_EQ(retention(), 100);
+}
+
 TEST_F(LifetimesTest, AForcedRecoveryTakesALongerValueFromOneBroker) {
   apply(wire::catalog::SetFeatureLevel{kLevelLifetimes});
   agree_on(5);
