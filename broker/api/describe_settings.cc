@@ -168,9 +168,10 @@ class SettingsView {
 
 }  // namespace
 
-Result<wire::DescribeSettingsAnswer> describe_settings(
-    const Catalog& catalog, const BrokerConfig& config,
-    const wire::DescribeSettingsRequest& request) {
+Result<wire::DescribeSettingsAnswer> describe_settings(const Catalog& catalog,
+                                                       const BrokerConfig& config,
+                                                       const wire::DescribeSettingsRequest& request,
+                                                       int64_t now_ms) {
   const auto is_long = [](const AskedSettings& one) {
     return one.unset.size() > kMaxUnsetSettings;
   };
@@ -179,7 +180,8 @@ Result<wire::DescribeSettingsAnswer> describe_settings(
   SettingsView view(catalog, config);
   TRY(view.change_defaults(request));
   wire::DescribeSettingsAnswer answer;
-  for (const AskedSettings& asked : request.items) answer.items.push_back(view.describe(asked));
+  for (const AskedSettings& asked : request.items)
+    answer.items.emplace_back(view.describe(asked)).now_ms = now_ms;
   return answer;
 }
 

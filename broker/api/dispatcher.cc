@@ -420,7 +420,7 @@ void Dispatcher::route(const Call& call, const wire::ChangeConfigs& request) {
 void Dispatcher::route(const Call& call, const wire::DescribeSettingsRequest& request) {
   if (!broker_state_.is_registered)
     return call.to.fail(Code::kStale, "this broker is starting: try another broker");
-  auto described = describe_settings(catalog_, config_, request);
+  auto described = describe_settings(catalog_, config_, request, turn_.append_ms());
   if (!described.ok()) return call.to.fail(described.error().code, described.error().text);
   call.to.answer(std::move(*described));
 }

@@ -55,7 +55,7 @@ Async<std::vector<PlannedSettings>> plan_settings(const Router& router,
                  answer_of<wire::DescribeSettingsAnswer>(router.call_broker(std::move(call))));
     for (const auto& item : answer.items) {
       if (item.error) co_return to_error(*item.error);
-      plans.push_back({asked[plans.size()].topic, item, {item.before, item.after}});
+      plans.push_back({asked[plans.size()].topic, item, {item.before, item.after, item.now_ms}});
     }
     auto yielding = router.pause(router.now().plus_ms(1), 1);  // to the other requests
     co_await yielding;

@@ -119,7 +119,7 @@ Result<std::vector<SettingsPlan>> AdminCore::plan_settings(
     const std::string& topic = request.items[plans.size()].topic;
     plans.push_back(plan_of(topic, item));
     if (topic.empty() || item.error) continue;
-    if (!losses.emplace(topic, wire::ExpectedLoss{item.before, item.after}).second)
+    if (!losses.emplace(topic, wire::ExpectedLoss{item.before, item.after, item.now_ms}).second)
       return public_error(strandlog::Code::kInvalidArgument, "topic " + topic + " is named twice");
   }
   auto unknown = estimate(losses);

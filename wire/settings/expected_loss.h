@@ -16,6 +16,7 @@ struct ExpectedLoss {
   };
 
   KeepRule before, after;
+  int64_t broker_ms = 0;  ///< DescribeSettingsAnswer::Item::now_ms
   uint64_t records = 0, bytes = 0;
 
   bool shortens_age() const { return is_lower(after.ms, before.ms); }
@@ -35,7 +36,8 @@ struct ExpectedLoss {
     return after.has_queue && (starts_compaction() || (records > 0 && shortens_size()));
   }
   /// Records that were appended before this time are too old. 0: none are.
-  int64_t cutoff_ms(int64_t now_ms) const {
+  int64_t cutoff_ms(int64_t own_ms) const {
+    const int64_t now_ms = std::max(own_ms, broker_ms);
     return shortens_age() && after.ms < now_ms ? now_ms - after.ms : 0;
   }
 

@@ -56,6 +56,7 @@ struct DescribeSettingsAnswer {
     /// Those that the request changes, or all if it changes none.
     std::vector<Setting> settings = {};
     KeepRule before = {}, after = {};
+    int64_t now_ms = 0;  ///< the time that the broker's expiry has reached, or is waiting to reach
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;  ///< in the order of the request
