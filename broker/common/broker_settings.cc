@@ -541,11 +541,17 @@ const std::vector<BrokerSetting>& broker_settings() {
         .takes_units_of = OptionType::kBytes},
        lifetime<&wire::Lifetimes::retention_bytes>(),
        {"log.retention.bytes", kLong}},
-      {bytes_option(
-           "disk.budget", "0", 0, int64_t{1} << 50,
-           "limit on the total size of this broker's partitions; above it, the oldest "
-           "records of the largest partitions are deleted from all replicas, regardless of "
-           "topic retention settings, unless the balancer can move a replica away; 0: no limit"),
+      {{.name = "disk.budget",
+        .type = OptionType::kBytes,
+        .unit = "BYTES",
+        .fallback = "0",
+        .min = 0,
+        .max = int64_t{1} << 50,
+        .help =
+            "limit on the total size of this broker's partitions; above it, the oldest "
+            "records of the largest partitions are deleted from all replicas, regardless of "
+            "topic retention settings, unless the balancer can move a replica away; 0: no limit",
+        .check = check_budget_unit},
        reloadable<&BrokerConfig::disk_budget>()},
       {{.name = "retention.check.interval",
         .type = OptionType::kDuration,
