@@ -218,26 +218,38 @@ Result<Exit> pause_queue(Invocation& invocation) {
   return Exit::kDone;
 }
 
-Result<void> check_nothing_is_lost(const Invocation& invocation, client::Admin& admin,
-                                   const std::string& name) {
+Result<client::QueueDescription> count_jobs(const Invocation& invocation, client::Admin& admin,
+                                            const std::string& name) {
   auto queue = lift(admin.describe_queue(name));
   if (!queue.ok() && queue.error().code == Code::kNotFound)
     return explained(invocation, queue.error(), "queue list");
   if (!queue.ok())
     return Error{queue.error().code,
                  "cannot count the queue's jobs, so this needs --yes: " + queue.error().text};
-  const uint64_t unfinished = queue->total.unfinished(), dead = queue->total.revivable;
-  if (unfinished + dead == 0) return {};
-  return Error{Code::kInvalidArgument, "this discards " + counted(unfinished, "unfinished job") +
-                                           " and " + counted(dead, "dead job") +
-                                           "; nothing changed: add --yes to delete the queue"};
+  return queue;
 }
 
 Result<Exit> delete_queue(Invocation& invocation) {
   const std::string& name = invocation.positionals[0];
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
-  if (!invocation.values.flag("yes")) TRY(check_nothing_is_lost(invocation, admin, name));
+  if (!invocation.values.flag("yes")) {
+    ASSIGN(const auto jobs, count_jobs(invocation, admin, name));
+    const std::string loss = "this discards " + counted(jobs.total.unfinished(), "unfinished job") +
+                             " and " + counted(jobs.total.revivable, "dead job");
+    if (invocation.asks_for_dry_run()) {
+      invocation.print({{{"dry_run", true},
+                         {"queue", name},
+                         {"unfinished", jobs.total.unfinished()},
+                         {"dead", jobs.total.revivable}},
+                        "dry run: nothing changed\n" + loss + "\n",
+                        {name}});
+      return Exit::kDone;
+    }
+    if (jobs.total.unfinished() + jobs.total.revivable > 0)
+      return Error{Code::kInvalidArgument,
+                   loss + "; nothing changed: add --yes to delete the queue"};
+  }
   if (const auto done = lift(admin.delete_queue(name)); !done.ok())
     return explained(invocation, done.error(), "queue list");
   invocation.print({{{"deleted", name}}, "deleted queue " + printable(name) + "\n", {name}});
@@ -363,7 +375,7 @@ std::vector<Command> queue_commands() {
                     .help = "also if it has unfinished or dead jobs, or they cannot be counted"}},
        .positionals = {name},
        .examples = {"strandlog queue delete mail"},
-       .json = R"({"deleted"})",
+       .json = R"({"deleted"}; with --dry-run: {"dry_run", "queue", "unfinished", "dead"})",
        .exits = asking({{Exit::kUsage, "invalid usage, or jobs would be lost without --yes"},
                         {Exit::kNotFound, "no such queue"},
                         {Exit::kConflict, "the queue has workers"}}),
