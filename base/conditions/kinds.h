@@ -9,6 +9,8 @@ namespace strandlog {
 inline constexpr ConditionKind kConditionKinds[] = {
     {"transaction-limit", "runbooks/clients.md#a-limit-is-reached",
      "A partition refuses transactions, because it holds too many open or aborted ones", 60'000},
+    {"append-time-ahead", "runbooks/brokers.md#append-times-are-in-the-future",
+     "Records stay for more than twice their retention, because a clock was far ahead", 300'000},
     {"archive-failing", "runbooks/backups.md#backups-fail", "Uploads to the archive fail"},
     {"archive-not-found", "runbooks/backups.md#the-archive-is-not-found",
      "The broker does not find the cluster's archive at its archive.url", 1000},

@@ -24,6 +24,7 @@ constexpr size_t kMostTrimmed = 4096;  // partitions in one request
 constexpr int64_t kBudgetWaitMs = 60'000;
 constexpr int64_t kMinAbsenceMs = 600'000;
 constexpr int64_t kShowBudgetDeletionMs = 300'000;
+constexpr int64_t kMinLeadMs = 86'400'000;  // of append times, to be reported
 
 /// `next` with what remains of the remote log. That loses all below `offset`.
 store::LogStart with_remote_from(Offset offset, store::LogStart next, const store::LogStart& now) {
@@ -249,6 +250,11 @@ void Retention::tick() {
   });
 }
 
+bool Retention::is_stamped_ahead(const Replica& replica, const ExpiryRule& rule) const {
+  return rule.ms >= 0 && rule.bytes < 0 && replicas_.log_start(replica) < replica.high_watermark &&
+         replica.stored->last_append_time_ms - turn_.append_ms() > std::max(rule.ms, kMinLeadMs);
+}
+
 bool Retention::may_trim_soon(const Replica& replica) const {
   const store::ReplicaState& log = *replica.stored;
   if (!replica.leads() || catalog_.topic(replica.spec.topic) == nullptr) return false;
@@ -256,6 +262,7 @@ bool Retention::may_trim_soon(const Replica& replica) const {
   if (log.next_offset == log.start.offset) return false;
   const ExpiryRule rule = rule_of(replica);
   if (rule.bytes >= 0 && log.bytes > static_cast<uint64_t>(rule.bytes)) return true;
+  if (is_stamped_ahead(replica, rule)) return true;
   const int64_t soon_ms = turn_.expiry_ms() + 2 * enforcing_.idle_period_ms();
   return rule.ms >= 0 &&
          std::ranges::any_of(store_.pieces(replica.spec.uid), [&](const auto& piece) {
@@ -283,6 +290,13 @@ void Retention::enforce(const Replica& known) {
   rule.before = replica.stored->start.remote ? replicas_.log_start(replica) : replica.deleted_below;
   batch_starts_.look_up(replica, rule.before);
   if (turn_.clock.is_confirmed() && !expiry.is_paused) report_long_hold(replica, rule);
+  if (turn_.clock.is_confirmed() && is_stamped_ahead(replica, expiry)) {
+    const int64_t days = (replica.stored->last_append_time_ms - turn_.append_ms()) / 86'400'000;
+    reporter_.conditions().raise(condition_kind("append-time-ahead"),
+                                 "keeps records of " + replica.spec.topic_name + "/" +
+                                     std::to_string(replica.spec.partition) + " for " +
+                                     std::to_string(days) + "d longer, because a clock was ahead");
+  }
   // The marker of a forced recovery can have no append time, and a trim takes all before it.
   if (const store::LogStart& now = replica.stored->start;
       now.has_remote() && now.remote->nodes.back().appended_ms >= turn_.expiry_ms() - rule.ms)

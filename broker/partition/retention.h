@@ -85,6 +85,8 @@ class Retention {
   }
   void limit_segments(const Replica& replica);
   void report_long_hold(const Replica& replica, const RetentionRule& rule);
+  /// Append times never decrease, so a clock that was ahead delays the expiry of later records too.
+  bool is_stamped_ahead(const Replica& replica, const ExpiryRule& rule) const;
   void enforce(const Replica& known);
   /// Whether records may have to go before the next pass over all replicas, even if none are added.
   bool may_trim_soon(const Replica& replica) const;

@@ -44,14 +44,17 @@ def test_a_tiny_retention_needs_a_unit(k, tmp_path):
     topics.write_text("topics:\n  - name: typed\n    settings:\n      retention.ms: 999\n")
     for words in (
         ("topic", "set", "typed", "retention.ms=7", "--yes"),
+        ("topic", "set", "typed", "retention.ms=+7", "--yes"),
         ("topic", "create", "other", "-c", "Retention.ms= 1"),
         ("cluster", "config", "set", "log.retention.ms=168", "--yes"),
         ("topic", "apply", str(topics), "--yes"),
     ):
         assert "has no unit, and would delete" in text(k, *words, code=2)
     web.post(k, 1, "topics/typed/settings", {"settings": {"retention.ms": 7}}, status=400)
-    for value, code in (("168", 2), ("168h", 0), ("168ms", 0), ("0", 0), ("-1", 0), ("1000", 0)):
-        config.write_text(f"broker.id = 1\ndata.dir = {tmp_path}/data\nretention.ms = {value}\n")
+    lines = {f"retention.ms = {value}": 0 for value in ("168h", "168ms", "0", "-1", "1000")}
+    lines |= {"retention.ms = 168": 2, "disk.budget = 100": 2, "disk.budget = 100GiB": 0, "disk.budget = 0": 0}
+    for line, code in lines.items():
+        config.write_text(f"broker.id = 1\ndata.dir = {tmp_path}/data\n{line}\n")
         done = subprocess.run(
             [f"{c.BIN}/strandlogd", "--config", config, "--check-config"], capture_output=True, check=False
         )
@@ -75,9 +78,11 @@ def test_topic_set_needs_yes_for_a_loss(k):
 def test_queue_delete_needs_yes_for_a_loss(k):
     filled(k, "jobs", 3)
     k.on_cluster("queue", "create", "idle", "--topic", "jobs", "--from", "end")
+    assert "nothing changed" in text(k, "queue", "delete", "idle", "--dry-run")
     k.on_cluster("queue", "delete", "idle")
     k.on_cluster("queue", "create", "busy", "--topic", "jobs", "--from", "start")
     assert "3 unfinished jobs" in text(k, "queue", "delete", "busy", code=2)
+    assert k.json("queue", "delete", "busy", "--dry-run")["unfinished"] == 3
     k.on_cluster("queue", "delete", "busy", "--yes")
     k.on_cluster("queue", "delete", "busy", code=3)
 
@@ -145,12 +150,24 @@ def test_a_clock_that_jumps_deletes_nothing_until_it_is_accepted():
         k.tells(1, "expiry-waits")
         assert "expiry on broker 1 is 8d behind" in text(k, "cluster", "info")
         assert "add --yes" in text(k, "cluster", "accept-time", code=2)
+        assert "about 10 records" in text(k, "topic", "set", "t", "retention.ms=2d", code=2)
         assert len(values(k, "t")) == 10
         k.on_cluster("offsets", "get", "billing")
         k.on_cluster("topic", "undelete", "gone")
         k.on_cluster("cluster", "accept-time", "--yes")
         c.wait_for("the records expire", lambda: not k.on_cluster("cat", "t", code=None).stdout)
         assert k.json("cluster", "info")["expiry_waits"] == []
+
+
+def test_health_names_a_partition_that_was_written_in_the_future():
+    with Daemons() as k:
+        start_at(k, "+0")
+        k.on_cluster("topic", "create", "t")
+        start_at(k, "+30d")
+        web.produce(k, "t", b"early\n")
+        k.stop()
+        k.start(1, "--retention.check.interval=100ms")
+        c.wait_for("health names it", lambda: "t/0 for 29d longer" in text(k, "health", code=None))
 
 
 def test_the_wait_for_a_jump_continues_across_short_runs():
