@@ -198,12 +198,16 @@ TEST(Recreated, AFollowerAcknowledgesNothingForALeaderThatMissedTheDeletion) {
     SplitDeletion story;
     const auto [leader, follower, third] = story.replicas;
     story.cut_off({leader, third});
+    const std::string from = story.cluster.broker(leader).host();
+    const std::string to = story.cluster.broker(follower).host();
+    story.cluster.network().heal(from, to);
+    story.cluster.network().heal(to, from);
+    story.wait_ms(4000);
+    // The leader keeps sending on its session for a while, but cannot learn of the deletion.
+    story.cluster.network().cut(to, from);
     story.expect(!story.ask_controller(wire::DeleteTopicRequest{"t"}).answer.error, "it stays");
     const Index before = story.replica(follower, 0).last;
     story.begin_send(0, 1);
-    // In one direction, so that the leader cannot learn of the deletion.
-    story.cluster.network().heal(story.cluster.broker(leader).host(),
-                                 story.cluster.broker(follower).host());
     story.wait_ms(3000);
     story.expect(story.replica(follower, 0).last == before, "I63: a follower takes its record");
     return story.cluster.violations();
