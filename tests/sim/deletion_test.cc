@@ -129,7 +129,7 @@ TEST(Deletion, KeepsTheOnlyGoodCopy) {
 }
 
 /// The only replica moves to a disk that corrupts the first segment that it gets.
-std::vector<std::string> the_target_of_a_move_is_corrupt() {
+std::vector<std::string> the_target_of_a_move_is_corrupt(bool is_unreadable) {
   Story story;
   story.send(0, 6 * kRecordsPerSend);
   client::AdminCore admin = story.cluster.admin();
@@ -152,6 +152,7 @@ std::vector<std::string> the_target_of_a_move_is_corrupt() {
           story.disk(to).bytes_of(path).size() < 2 * store::kPageBytes)
         continue;
       story.disk(to).flip(path, 5000);
+      if (is_unreadable) story.disk(to).add_read_error(path, 5000, 5001);
       is_corrupt = true;
     }
     if (!is_corrupt) story.cluster.schedule().after_us(100, corrupt);
@@ -170,7 +171,11 @@ std::vector<std::string> the_target_of_a_move_is_corrupt() {
 }
 
 TEST(Deletion, KeepsTheSourceOfAMoveUntilItsTargetIsWhole) {
-  tell(the_target_of_a_move_is_corrupt);
+  // What a disk cannot read is not repaired in place, so the repair cannot overtake the move.
+  for (const bool is_unreadable : {false, true}) {
+    SCOPED_TRACE(is_unreadable);
+    tell([&] { return the_target_of_a_move_is_corrupt(is_unreadable); });
+  }
 }
 
 std::vector<std::string> a_record_to_compact_is_corrupt() {

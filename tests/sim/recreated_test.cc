@@ -147,10 +147,10 @@ class SplitDeletion : public Story {
     wait_ms(4000);
   }
   /// Sends the request to the brokers until one of them is the controller.
-  client::Reply ask_controller(const wire::RequestBody& request) {
+  client::Reply ask_controller(const wire::RequestBody& request, int64_t timeout_ms = 3000) {
     client::Reply reply;
     for (size_t number = 1; number <= 5; ++number) {
-      reply = cluster.port().call(cluster.broker(number).config().listen, request, 3000);
+      reply = cluster.port().call(cluster.broker(number).config().listen, request, timeout_ms);
       if (!reply.failure && (!reply.answer.error || reply.answer.error->code == Code::kBusy)) break;
     }
     return reply;
@@ -205,7 +205,9 @@ TEST(Recreated, AFollowerAcknowledgesNothingForALeaderThatMissedTheDeletion) {
     story.wait_ms(4000);
     // The leader keeps sending on its session for a while, but cannot learn of the deletion.
     story.cluster.network().cut(to, from);
-    story.expect(!story.ask_controller(wire::DeleteTopicRequest{"t"}).answer.error, "it stays");
+    story.ask_controller(wire::DeleteTopicRequest{"t"}, 50);
+    story.expect(story.cluster.broker(follower).shard().catalog().is_deleted(story.old),
+                 "it stays");
     const Index before = story.replica(follower, 0).last;
     story.begin_send(0, 1);
     story.wait_ms(3000);
