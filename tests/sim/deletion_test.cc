@@ -161,6 +161,10 @@ std::vector<std::string> the_target_of_a_move_is_corrupt(bool is_unreadable) {
   story.expect(
       admin.move_replica("t", 0, static_cast<int32_t>(from), static_cast<int32_t>(to), false).ok(),
       "the move is refused");
+  if (is_unreadable) {
+    story.wait_ms(20'000);
+    story.expect(admin.cancel_move("t", 0).ok(), "I62: the move has not waited for its target");
+  }
   story.expect_soon([&] { return is_corrupt && has_settled(); }, "the move does not end");
   if (!story.cluster.violations().empty()) return story.cluster.violations();
   story.kill(to);  // so that it reads from its disk
