@@ -21,6 +21,8 @@ constexpr uint32_t kFloorFeatureLevel = 23;
 constexpr uint32_t kLevelLifetimes = 24;
 /// A segment reference can name the rewritten copy of a log's first segment.
 constexpr uint32_t kLevelRewrittenSegments = 24;
+/// Group commits describe the replicas, and a sole replica can give up its lost entries.
+constexpr uint32_t kLevelSalvage = 24;
 constexpr uint32_t kSupportedFeatureLevel = 24;
 
 /// Ends each refusal of a cluster, peer or cap below kFloorFeatureLevel.

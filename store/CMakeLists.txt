@@ -6,6 +6,7 @@ strandlog_library(store
     directory/identity_file.cc
     directory/labels.cc
     directory/lost_stores.cc
+    directory/overwrite_in_place.cc
     directory/secure_mark.cc
     directory/small_files.cc
     disk/open_files.cc
@@ -13,6 +14,7 @@ strandlog_library(store
     engine/checkpoint.cc
     engine/direct_writes.cc
     engine/file_reaper.cc
+    engine/hole_proof.cc
     engine/inspect.cc
     engine/recovery.cc
     engine/redo.cc
@@ -29,9 +31,11 @@ strandlog_library(store
     format/boots.cc
     format/journal_format.cc
     format/segment_format.cc
+    journal/end_record.cc
     journal/journal.cc
     journal/journal_erasure.cc
     journal/journal_scan.cc
+    journal/replica_summaries.cc
     journal/round_draft.cc
     memory/base_image.cc
     memory/replica_log.cc

@@ -313,6 +313,9 @@ class Store {
   /// short tails. It drops all memory of a dead replica once its files are gone, except of the one
   /// with the highest uid. A build below feature level 23 must not open the store afterwards.
   virtual void enable_current_formats() = 0;
+  /// From now on, also after a restart, recovery can cross a hole in the journal. A build below
+  /// feature level 24 must not open the store afterwards.
+  virtual void enable_summaries() = 0;
   /// True if `uid` may be that of a dead replica, remembered or not: it must not be made.
   virtual bool may_have_died(Uid uid) const = 0;
   /// Ends the replica's segments at this size, if it is below `segment_bytes`. Not stored.
@@ -386,6 +389,9 @@ class Store {
   /// for it: a start takes damage to the very last round for a torn write. Only when not dirty and
   /// not writing.
   virtual void seal() = 0;
+  /// For a clean stop: records the journal's end outside it, so that a start notices its loss. It
+  /// does nothing while a round is being written, or before enable_summaries(). Blocks.
+  virtual Result<void> record_end() = 0;
   /// Makes all that the journal holds now needless, by two base images from memory: only a start
   /// reads it, and would find what has rotted there. Waits while a replica is faulty or cut, and
   /// while space is short.

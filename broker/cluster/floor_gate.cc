@@ -20,6 +20,7 @@ void FloorGate::begin_listening() { listens_until_ = context_.turn.now.plus_ms(k
 void FloorGate::update() {
   const uint32_t highest =
       std::max(context_.config.directory_level, context_.catalog.feature_level());
+  if (highest >= kLevelSalvage) context_.store.enable_summaries();
   if (!is_closed() || highest < floor_) return;
   context_.broker_state.is_below_floor = false;
   context_.store.enable_current_formats();

@@ -277,7 +277,7 @@ Result<void> DataDirectory::move_to_lost() const {
   }
   if (::mkdir(into.c_str(), 0700) != 0 && errno != EEXIST) return failed("make directory " + into);
   TRY(replace_file(into, "identity", encode_identity(identity_)));
-  for (const char* name : {"journal", "partitions", "state"}) {
+  for (const char* name : {"journal", "partitions", "state", "END"}) {
     std::string from = path_ + "/" + name, to = into + "/" + name;
     if (::rename(from.c_str(), to.c_str()) != 0 && errno != ENOENT) return failed("rename " + from);
   }

@@ -9,6 +9,7 @@
 #include "store/disk/posix_disk.h"
 #include "store/disk/read_only_disk.h"
 #include "store/engine/recovery.h"
+#include "store/journal/end_record.h"
 #include "store/journal/journal_scan.h"
 #include "store/segment/segment.h"
 
@@ -24,7 +25,7 @@ class NoRandom : public Random {
 class Inspector {
  public:
   Inspector(Disk& disk, const StoreId& store, const EntryVisitor& visit, const ReplicaFilter& wants)
-      : disk_(disk), store_(store), visit_(visit), wants_(wants), table_(kChunkBytes) {}
+      : disk_(disk), store_(store), visit_(visit), wants_(wants) {}
   Result<Inspection> run();
 
  private:
@@ -33,6 +34,8 @@ class Inspector {
   Result<void> look_at_journal(const JournalScan& scan, RoundNumber after);
   Result<void> look_at_round(const JournalScan& scan, const ScannedRound& round, bool last);
   Result<void> look_at_replaced(const JournalScan& scan);
+  void look_at_end_record(const JournalScan& scan);
+  void look_at_remnants(const ReplicaLog& log, InspectedReplica& out);
   void find_damage(const std::string& file, const ScannedRound& round, const Item& item,
                    ByteView bytes);
   Result<void> look_at_replica(const ReplicaLog& log);
@@ -50,9 +53,10 @@ class Inspector {
   StoreId store_;
   const EntryVisitor& visit_;
   const ReplicaFilter& wants_;
-  ReplicaTable table_;
+  std::unique_ptr<ReplicaTable> table_ = std::make_unique<ReplicaTable>(kChunkBytes);
   std::optional<Pages> memory_;
   Inspection out_;
+  bool has_stopped_cleanly_ = false;  ///< the end record names the journal's last group commit
 };
 
 // -------------------------------------------------------------------------------------- journal
@@ -64,7 +68,7 @@ void Inspector::find_damage(const std::string& file, const ScannedRound& round, 
   uint64_t position = round.position + round.fixed.payload_at + item.position;
   std::string where = "group commit " + std::to_string(round.fixed.number.value) + ": ";
   Index index = item.first;
-  const ReplicaLog* log = table_.find(item.uid);
+  const ReplicaLog* log = table_->find(item.uid);
   if (holds_entries(item.kind) && log && !payload.empty()) {
     for (ByteView rest = payload; !rest.empty(); index = index.plus(1)) {
       auto entry = decode_entry(rest, log->state().spec.group);
@@ -121,17 +125,27 @@ Result<void> Inspector::look_at_journal(const JournalScan& scan, RoundNumber aft
   for (const ScannedFile& file : scan.files) {
     out_.journal_bytes += file.bytes;
     if (file.header) out_.boot_epoch = std::max(out_.boot_epoch, file.header->boot_epoch);
+    // A crash can tear the header of the newest file, and the successor's number in the one before.
+    const bool is_needed = std::ranges::any_of(scan.chain, [&](const ChainLink& link) {
+      return link.number > after && link.found && &scan.files[link.found->file] == &file;
+    });
+    const bool may_be_torn =
+        !has_stopped_cleanly_ && &file + 2 >= scan.files.data() + scan.files_in_use;
+    if (is_needed && !file.has_both_copies && !may_be_torn)
+      add_damage(file.path, 0, Uid{}, Index{}, "one copy of the file's header is corrupt");
   }
   for (const ChainLink& link : scan.chain) {
     if (link.number <= after) continue;  // a base image shows what these did
     if (out_.rounds++ == 0) out_.first_round = link.number;
-    bool last = &link == &scan.chain.back();
+    const bool last = &link == &scan.chain.back() && !has_stopped_cleanly_;
     if (link.found) {
       out_.boot_epoch = std::max(out_.boot_epoch, link.found->fixed.boot_epoch);
       TRY(look_at_round(scan, *link.found, last));
     } else {
       add_damage(kJournalDirectory, 0, Uid{}, Index{},
-                 "group commit " + std::to_string(link.number.value) + ": its header is lost");
+                 "group commit " + std::to_string(link.number.value) +
+                     (link.ends_hole ? ": it is lost, and so are those just before it"
+                                     : ": its header is lost"));
     }
     if (!last || out_.torn_bytes == 0) {
       out_.last_round = link.number;
@@ -140,6 +154,18 @@ Result<void> Inspector::look_at_journal(const JournalScan& scan, RoundNumber aft
     }
   }
   return {};
+}
+
+void Inspector::look_at_end_record(const JournalScan& scan) {
+  const auto record = read_end_record(disk_, store_);
+  if (!record.ok()) return add_damage(kEndRecordFile, 0, Uid{}, Index{}, record.error().text);
+  const RoundNumber end = record->transform([](const RoundHead& head) { return head.fixed.number; })
+                              .value_or(RoundNumber{});
+  has_stopped_cleanly_ = end != RoundNumber{} && end == scan.highest;
+  if (end <= scan.highest) return;
+  add_damage(kJournalDirectory, 0, Uid{}, Index{},
+             "group commits " + std::to_string(scan.highest.value + 1) + " to " +
+                 std::to_string(end.value) + " at the end of the journal are lost");
 }
 
 // ------------------------------------------------------------------------------------- replicas
@@ -151,7 +177,7 @@ void Inspector::count(const EntryView& entry, bool in_segment, InspectedReplica&
   out.control_entries += data ? 0 : 1;
   if (data) out.records += records_in(h, entry.body);
   out.bytes += entry.whole.size();
-  if (visit_) visit_({out.spec, entry, in_segment, table_.logs.at(out.spec.uid).state()});
+  if (visit_) visit_({out.spec, entry, in_segment, table_->logs.at(out.spec.uid).state()});
 }
 
 Result<void> Inspector::look_at_segment(const ReplicaLog& log, const SegmentRange& range,
@@ -224,6 +250,31 @@ void Inspector::look_at_memory(const ReplicaLog& log, InspectedReplica& out) {
   }
 }
 
+// The intact entries after a gap in the journal.
+void Inspector::look_at_remnants(const ReplicaLog& log, InspectedReplica& out) {
+  const ReplicaState& state = log.state();
+  const std::string name = state.spec.topic_name + "/" + std::to_string(state.spec.partition);
+  Index last = state.last;
+  Offset end = state.next_offset;
+  for (const auto& [index, bytes] : log.remnants) {
+    const auto entry = decode_entry(bytes, state.spec.group);
+    if (index <= state.last || !entry.ok()) continue;
+    if (entry->header.base_offset > end) {
+      add_damage(kJournalDirectory, 0, state.spec.uid, last.plus(1),
+                 "offsets " + std::to_string(end.value) + " to " +
+                     std::to_string(entry->header.base_offset.value - 1) + " of " + name +
+                     " are lost");
+    }
+    count(*entry, false, out);
+    last = index;
+    end = entry->header.next_offset();
+  }
+  if (last >= state.had.last && last > state.last) return;
+  add_damage(kJournalDirectory, 0, state.spec.uid, last.plus(1),
+             name + " has lost its entries from offset " + std::to_string(end.value) +
+                 " on: its log reached entry " + std::to_string(state.had.last.value));
+}
+
 Result<void> Inspector::look_at_replica(const ReplicaLog& log) {
   const ReplicaState& state = log.state();
   InspectedReplica out;
@@ -247,11 +298,7 @@ Result<void> Inspector::look_at_replica(const ReplicaLog& log) {
   if (state.fault && !named) {
     add_damage(kJournalDirectory, 0, state.spec.uid, Index{}, *state.fault);
   }
-  if (state.is_short() && !named) {
-    add_damage(kJournalDirectory, 0, state.spec.uid, state.last.plus(1),
-               "the log reached entry " + std::to_string(state.had.last.value) +
-                   " before it was corrupted: the other replicas have the rest");
-  }
+  if (state.is_short()) look_at_remnants(log, out);
   out_.replicas.push_back(std::move(out));
   return {};
 }
@@ -259,16 +306,24 @@ Result<void> Inspector::look_at_replica(const ReplicaLog& log) {
 Result<Inspection> Inspector::run() {
   NoRandom random;
   Journal journal(disk_, random, JournalOptions{store_, 0, 0});
-  ASSIGN(const JournalScan scan, scan_journal(disk_, store_));
-  auto recovered = recover(disk_, scan, table_, journal);
+  ASSIGN(JournalScan scan, scan_journal(disk_, store_));
+  const auto recovered = recover(disk_, scan, *table_, journal);
   if (!recovered.ok() && recovered.error().code != Code::kCorruption) return recovered.error();
-  TRY(look_at_journal(scan, recovered.ok() ? recovered->newest_image : RoundNumber{}));
-  if (recovered.ok()) {
-    for (const auto& [uid, log] : table_.logs) TRY(look_at_replica(log));
-  } else {
+  if (!recovered.ok()) {
     out_.is_replayable = false;
     add_damage(kJournalDirectory, 0, Uid{}, Index{}, recovered.error().text);
+    table_ = std::make_unique<ReplicaTable>(kChunkBytes);
+    const auto salvaged = salvage(disk_, scan, *table_, journal);
+    if (!salvaged.ok() && salvaged.error().code != Code::kCorruption) return salvaged.error();
   }
+  // Recovery falls back on the older checkpoint, so it needs every group commit since that one.
+  const RoundNumber needed_after = recovered.ok() ? recovered->needed_after : RoundNumber{};
+  while (recovered.ok() && recovered->has_summaries && !scan.chain.empty() &&
+         scan.chain.front().number > needed_after && cross_hole(scan)) {
+  }
+  look_at_end_record(scan);
+  TRY(look_at_journal(scan, needed_after));
+  for (const auto& [uid, log] : table_->logs) TRY(look_at_replica(log));
   return std::move(out_);
 }
 

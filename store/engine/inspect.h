@@ -47,7 +47,8 @@ struct Inspection {
   uint64_t torn_bytes = 0;  ///< of a last round cut short by a crash: no damage, never acknowledged
   std::vector<InspectedReplica> replicas;  ///< by uid
   std::vector<Damage> damage;
-  bool is_replayable = true;  ///< if not, no broker starts on the journal, and no replica is listed
+  bool is_replayable =
+      true;  ///< if not, no broker starts on it, and the replicas may be incomplete
   bool sound() const { return damage.empty(); }
 };
 

@@ -3,11 +3,14 @@
 
 #include <algorithm>
 #include <cstring>
+#include <ranges>
 
 #include "base/log.h"
 #include "base/mark.h"
 #include "base/mutant.h"
+#include "store/engine/hole_proof.h"
 #include "store/engine/redo.h"
+#include "store/journal/end_record.h"
 
 namespace strandlog::store {
 namespace {
@@ -17,6 +20,7 @@ class Recovery {
   Recovery(Disk& disk, JournalScan scan, ReplicaTable& table, Journal& journal)
       : disk_(disk), table_(table), journal_(journal), redo_(table, disk), scan_(std::move(scan)) {}
   Result<Recovered> run();
+  Result<void> salvage();
 
  private:
   struct Image {
@@ -31,12 +35,16 @@ class Recovery {
 
   Result<void> flush_what_was_found();
   Result<void> judge_last_round();
+  void find_lost_end();
+  Result<std::optional<JournalDigest>> newest_digest();
+  Result<void> cross_needed_holes();
   Result<void> find_images();
   Result<void> choose_start();
   Result<void> load_image(const Image& image);
   void load_image_replica(const Item& item, const Item* tail, const RoundFixed& fixed,
                           ByteView bytes);
   Result<void> redo_from(RoundNumber shown);
+  Result<void> redo_link(size_t link, HoleProof& proof);
   Result<std::vector<RepeatedItem>> told_after(size_t link);
   Result<void> hand_over();
   bool is_header_sure(const JournalEnd& end) const;
@@ -60,6 +68,9 @@ class Recovery {
   std::optional<ScannedRound> cut_at_;  ///< and where it is
   std::vector<Image> images_;           ///< newest first
   std::vector<RepeatedItem> last_items_;
+  std::optional<RoundHead> lost_end_;  ///< the end record, if the journal stops before it
+  bool is_salvage_ = false;
+  bool has_digest_ = false;
   Recovered recovered_;
 };
 
@@ -71,7 +82,7 @@ Result<Recovery::Loaded> Recovery::load(const ScannedRound& round) {
 
 // A boot and a seal say nothing to a later start.
 bool is_worth_repeating(const Item& item) {
-  return item.kind != ItemKind::kBoot && item.kind != ItemKind::kSeal;
+  return item.kind != ItemKind::kBoot && item.kind != ItemKind::kSeal && !is_description(item.kind);
 }
 
 RoundContent content_of(const RoundHead& head, ByteView bytes) {
@@ -111,7 +122,57 @@ Result<void> Recovery::judge_last_round() {
   return {};
 }
 
+// The record is only a lower bound, so recovery does without one that cannot be read.
+void Recovery::find_lost_end() {
+  auto record = read_end_record(disk_, journal_.store());
+  if (!record.ok()) LOG(kWarn, "cannot read the file END", kv("why", record.error().text));
+  std::optional<RoundHead> end = record.ok() ? std::move(*record) : std::nullopt;
+  if (!end) return;
+  std::vector<ChainLink>& chain = scan_.chain;
+  // An earlier start has found the same, and its boot commit is torn.
+  if (chain.size() == 1 && !chain.back().found &&
+      chain.back().number == end->fixed.number.plus(2) && cross_hole(scan_))
+    chain.pop_back();
+  const bool reaches_it =
+      !chain.empty() && (chain.back().number > end->fixed.number ||
+                         (chain.back().number == end->fixed.number && chain.back().found));
+  if (reaches_it) return;
+  scan_.highest = std::max(scan_.highest, end->fixed.number.plus(2));
+  recovered_.highest_epoch = end->fixed.boot_epoch;
+  lost_end_ = std::move(end);
+}
+
+Result<std::optional<JournalDigest>> Recovery::newest_digest() {
+  if (lost_end_) return JournalDigest::in(lost_end_->items);
+  for (const ChainLink& link : scan_.chain | std::views::reverse) {
+    if (!link.found) continue;
+    const auto loaded = load(*link.found);
+    if (loaded.ok()) return JournalDigest::in(loaded->head.items);
+    if (loaded.error().code != Code::kCorruption) return loaded.error();
+  }
+  return {std::nullopt};
+}
+
+// Only the files before the older checkpoint are reused, so a later gap is a hole.
+Result<void> Recovery::cross_needed_holes() {
+  const auto reaches = [this](RoundNumber shown) {
+    return scan_.reaches_first_round || scan_.chain.front().number <= shown;
+  };
+  const auto has_start = [&] {
+    const auto whole = std::ranges::find_if(images_, &Image::whole);
+    return reaches(whole == images_.end() ? RoundNumber{} : whole->shows);
+  };
+  ASSIGN(const auto digest, newest_digest());
+  has_digest_ = digest.has_value();
+  if (digest) recovered_.needed_after = digest->older_image;
+  if (!digest && !is_salvage_) return {};
+  const RoundNumber oldest_needed = digest && !is_salvage_ ? digest->older_image : RoundNumber{};
+  while (!has_start() && !reaches(oldest_needed) && cross_hole(scan_)) TRY(find_images());
+  return {};
+}
+
 Result<void> Recovery::find_images() {
+  images_.clear();
   size_t whole = 0;
   for (size_t link = scan_.chain.size(); link-- > 0 && whole < 2;) {
     const auto& round = scan_.chain[link].found;
@@ -169,14 +230,19 @@ Result<void> Recovery::load_image(const Image& image) {
 // Best first: the newest whole image; the whole life of the store; an image with damaged parts.
 Result<void> Recovery::choose_start() {
   TRY(find_images());
+  TRY(cross_needed_holes());
   std::vector<const Image*> whole;
   for (const Image& image : images_) {
     if (image.whole) whole.push_back(&image);
   }
   if (!whole.empty()) recovered_.newest_image = whole[0]->shows;
   if (whole.size() > 1) recovered_.older_image = whole[1]->shows;
+  // The digest of a checkpoint's own group commit still names the one that it has replaced.
+  recovered_.needed_after = std::max(recovered_.needed_after, recovered_.older_image);
   const Image* best = whole.empty() ? nullptr : whole.front();
-  if (!best && !scan_.reaches_first_round && !images_.empty()) {
+  const bool has_whole_life =
+      scan_.reaches_first_round && (scan_.chain.empty() || !scan_.chain.front().ends_hole);
+  if (!best && !has_whole_life && !images_.empty()) {
     best = &images_.front();
     recovered_.newest_image = best->shows;
   }
@@ -184,6 +250,7 @@ Result<void> Recovery::choose_start() {
     return untrusted("group commits before " + std::to_string(scan_.chain.front().number.value) +
                      " are missing and no checkpoint is left");
   }
+  if (!has_digest_ && whole.size() < 2) recovered_.needed_after = recovered_.newest_image;
   if (!best) return redo_from(RoundNumber{0});
   TRY(load_image(*best));
   return redo_from(best->shows);
@@ -193,7 +260,9 @@ Result<void> Recovery::choose_start() {
 Result<std::vector<RepeatedItem>> Recovery::told_after(size_t link) {
   RoundNumber number = scan_.chain[link].number;
   std::optional<RoundHead> after;
-  if (link + 1 < scan_.chain.size()) {
+  if (scan_.chain[link].ends_hole) {
+    after.reset();
+  } else if (link + 1 < scan_.chain.size()) {
     if (const auto& found = scan_.chain[link + 1].found) {
       auto loaded = load(*found);
       if (loaded.ok()) after = std::move(loaded->head);
@@ -208,34 +277,58 @@ Result<std::vector<RepeatedItem>> Recovery::told_after(size_t link) {
   return after->repeat;
 }
 
+Result<void> Recovery::redo_link(size_t link, HoleProof& proof) {
+  const ChainLink& at = scan_.chain[link];
+  if (at.found) {
+    recovered_.bytes_after_image += at.found->fixed.total_bytes;
+    auto loaded = load(*at.found);
+    if (loaded.ok()) {
+      last_items_ = repeat_of(loaded->head.items);
+      TRY(redo_.apply(loaded->head, loaded->bytes));
+      proof.on_head(loaded->head);
+      if (!proof.is_open()) redo_.end_hole();
+      return {};
+    }
+    if (loaded.error().code != Code::kCorruption) return loaded.error();
+  }
+  if (auto told = told_after(link); told.ok()) {
+    last_items_ = std::move(*told);
+    return redo_.apply_lost(at.number, last_items_);
+  }
+  mark<"store: the journal has a hole">();
+  proof.on_hole(at.number);
+  redo_.begin_hole();
+  return {};
+}
+
 Result<void> Recovery::redo_from(RoundNumber shown) {
   size_t begin = 0;
   while (begin < scan_.chain.size() && scan_.chain[begin].number <= shown) ++begin;
   if (begin == 0 && !scan_.chain.empty() && !(shown.value == 0 && scan_.reaches_first_round)) {
-    const auto& first = scan_.chain.front().found;
-    if (!first || first->fixed.previous != shown) {
+    const auto& [number, first, ends_hole] = scan_.chain.front();
+    if (!ends_hole && (!first || first->fixed.previous != shown)) {
       return untrusted("group commits after " + std::to_string(shown.value) + " are missing");
     }
   }
+  HoleProof proof(table_, shown);
   for (size_t link = begin; link < scan_.chain.size(); ++link) {
-    const ChainLink& at = scan_.chain[link];
-    if (at.found) {
-      recovered_.bytes_after_image += at.found->fixed.total_bytes;
-      auto loaded = load(*at.found);
-      if (loaded.ok()) {
-        last_items_ = repeat_of(loaded->head.items);
-        TRY(redo_.apply(loaded->head, loaded->bytes));
-        continue;
-      }
-      if (loaded.error().code != Code::kCorruption) return loaded.error();
-    }
-    if (is_mutant(Mutant::kCutAtDamage)) break;
-    ASSIGN(last_items_, told_after(link));
-    TRY(redo_.apply_lost(at.number, last_items_));
+    if (is_mutant(Mutant::kCutAtDamage) && !scan_.chain[link].found) break;
+    const auto redone = redo_link(link, proof);
+    if (!redone.ok() && !(is_salvage_ && redone.error().code == Code::kCorruption)) return redone;
   }
+  if (lost_end_) {
+    proof.on_hole(lost_end_->fixed.number);
+    redo_.begin_hole();
+    proof.on_head(*lost_end_);
+  }
+  if (const auto why = proof.failure(); why && !is_salvage_) return untrusted(*why);
+  recovered_.has_summaries = proof.has_seen_digest();
+  recovered_.last_note = proof.last_note();
   redo_.finish();
   auto damaged = [](const Image& image) { return !image.whole; };
-  recovered_.damaged = redo_.found_damage() || std::any_of(images_.begin(), images_.end(), damaged);
+  const bool lacks_fallback = has_digest_ && recovered_.older_image < recovered_.needed_after;
+  recovered_.damaged =
+      redo_.found_damage() || lacks_fallback || std::ranges::any_of(images_, damaged);
   return {};
 }
 
@@ -266,9 +359,13 @@ Result<void> Recovery::hand_over() {
   if (!chain.empty()) last.number = chain.back().number;
   if (chain.size() > 1) last.previous = chain[chain.size() - 2].number;
   last.items = std::move(last_items_);
+  recovered_.has_lost_end = lost_end_.has_value();
+  recovered_.last_durable = lost_end_ ? lost_end_->fixed.number : last.number;
+  // The boot commit follows two numbers that were never written, so every later start sees a hole.
+  if (lost_end_) last = {lost_end_->fixed.number.plus(2), lost_end_->fixed.number.plus(1), {}};
   recovered_.last = last;
   journal_.follow(std::move(last));
-  return write_last_anew();
+  return lost_end_ ? Result<void>() : write_last_anew();
 }
 
 // The last process may have ended before it did, and segments are written on the strength of what
@@ -305,6 +402,7 @@ Result<void> Recovery::write_last_anew() {
 Result<Recovered> Recovery::run() {
   TRY(flush_what_was_found());
   TRY(judge_last_round());
+  find_lost_end();
   TRY(choose_start());
   TRY(hand_over());
   for (auto& [uid, state] : table_.states) state.durable = state.last;
@@ -312,10 +410,20 @@ Result<Recovered> Recovery::run() {
   return recovered_;
 }
 
+Result<void> Recovery::salvage() {
+  is_salvage_ = true;
+  TRY(judge_last_round());
+  return choose_start();
+}
+
 }  // namespace
 
 Result<Recovered> recover(Disk& disk, JournalScan scan, ReplicaTable& table, Journal& journal) {
   return Recovery(disk, std::move(scan), table, journal).run();
+}
+
+Result<void> salvage(Disk& disk, JournalScan scan, ReplicaTable& table, Journal& journal) {
+  return Recovery(disk, std::move(scan), table, journal).salvage();
 }
 
 }  // namespace strandlog::store

@@ -11,6 +11,7 @@ struct Recovered {
   BootEpoch highest_epoch;         ///< any earlier start may have used
   RoundNumber newest_image;        ///< what the newest whole base image shows; 0: there is none
   RoundNumber older_image;         ///< what the one before it shows
+  RoundNumber needed_after;        ///< no later group commit has been reused or erased
   uint64_t bytes_after_image = 0;  ///< of rounds since then
   bool damaged = false;            ///< a round or an image of those that count
   /// What the boot round must hold besides the boot: the last round, which it takes the place of.
@@ -18,6 +19,11 @@ struct Recovered {
   RoundContent last_round;
   /// What the boot round follows when it has no place with all that.
   LastRound last;
+  /// The last group commit that was durable. It lies beyond the journal if that has lost its end.
+  RoundNumber last_durable;
+  bool has_lost_end = false;
+  bool has_summaries = false;  ///< so every later group commit must have them too
+  RoundNumber last_note;       ///< the last group commit with a note, if redo has seen one
 };
 
 /// Judges the last round of what was found in a journal, restores `table` and points `journal`
@@ -34,5 +40,8 @@ struct Recovered {
 /// Restored entries are in memory, however many: the journal's length bounds them, and the running
 /// store files them.
 Result<Recovered> recover(Disk& disk, JournalScan scan, ReplicaTable& table, Journal& journal);
+
+/// Restores what it can of a journal that recover() rejects. The result is only good for an export.
+Result<void> salvage(Disk& disk, JournalScan scan, ReplicaTable& table, Journal& journal);
 
 }  // namespace strandlog::store

@@ -49,7 +49,7 @@ void Redo::load_tail(ReplicaLog& log, ByteView run, bool is_whole) {
 
 Result<void> Redo::apply(const RoundHead& head, ByteView bytes) {
   for (const Item& item : head.items) {
-    if (belongs_to_image(item.kind)) continue;  // shows what the rounds before it did
+    if (belongs_to_image(item.kind) || is_description(item.kind)) continue;
     if (item_is_whole(item, head.fixed, bytes)) {
       TRY(apply_item(item, item_payload(item, head.fixed, bytes)));
       continue;
@@ -97,6 +97,20 @@ Result<void> Redo::apply_lost(RoundNumber number, const std::vector<RepeatedItem
   return {};
 }
 
+void Redo::begin_hole() {
+  found_damage_ = true;
+  for (const auto& [uid, log] : table_.logs) before_hole_.insert(uid);
+}
+
+void Redo::check_after_hole(ReplicaLog& log, const Item& item, bool continues) {
+  if (log.beyond) return;
+  if (continues) {
+    before_hole_.erase(item.uid);
+  } else {
+    lose(log, log.state().last.plus(1), {item.term, item.last});
+  }
+}
+
 Result<void> Redo::apply_item(const Item& item, ByteView payload) {
   switch (item.kind) {
     case ItemKind::kBoot:
@@ -107,6 +121,8 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
     case ItemKind::kImageReplica:
     case ItemKind::kImageNote:
     case ItemKind::kImageTail:
+    case ItemKind::kSummary:
+    case ItemKind::kDigest:
       return {};
     case ItemKind::kNote:
     case ItemKind::kReminder: {
@@ -175,6 +191,8 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
     case ItemKind::kImageNote:
     case ItemKind::kImageTail:
     case ItemKind::kSeal:
+    case ItemKind::kSummary:
+    case ItemKind::kDigest:
       break;
   }
   table_.set_fault(item.uid, "journal: " + item_name(item) + " is not supported by this build");
@@ -203,6 +221,8 @@ Result<void> Redo::apply_made(const Item& item, ByteView payload) {
 
 void Redo::apply_entries(ReplicaLog& log, const Item& item, ByteView run) {
   if (!log.in_service()) return;
+  if (before_hole_.contains(item.uid))
+    check_after_hole(log, item, log.check_run(run, headers_).ok());
   // A base image shows a log without entries that were truncated soon after it; their rounds come
   // again, and then the truncation.
   if (log.beyond || item.first > log.state().last.plus(1)) {
@@ -227,6 +247,8 @@ void Redo::apply_reference(ReplicaLog& log, const Item& item, ByteView payload) 
   if (!log.in_service()) return;
   auto reference = decode_segment_reference(payload);
   if (!reference.ok()) return table_.set_fault(item.uid, "journal: " + reference.error().text);
+  if (before_hole_.contains(item.uid))
+    check_after_hole(log, item, item.first == log.state().last.plus(1));
   std::optional<std::vector<uint8_t>> scanned;
   if (log.beyond || item.first > log.state().last.plus(1)) {
     log.beyond = item.last;
@@ -380,7 +402,8 @@ void Redo::apply_trim(ReplicaLog& log, const Item& item, ByteView payload) {
                                    " does not match that entry in the log");
     return;
   }
-  if (log.beyond && item.first > log.state().last) {
+  const bool may_differ = before_hole_.contains(item.uid) && log.term_at(item.first) != item.term;
+  if (may_differ || (log.beyond && item.first > log.state().last)) {
     // The leader would send what comes behind it, without configurations and producers before.
     return table_.set_fault(item.uid, "journal: entries " +
                                           std::to_string(log.state().last.value + 1) + " to " +

@@ -1,6 +1,7 @@
 // Redo: applies the items of journalled rounds to a replica table, in order.
 #pragma once
 
+#include <set>
 #include <vector>
 
 #include "base/env.h"
@@ -21,6 +22,10 @@ class Redo {
   Result<void> apply(const RoundHead& head, ByteView bytes);
   /// The round's lists are lost; `items` is what the round after it says of them.
   Result<void> apply_lost(RoundNumber number, const std::vector<RepeatedItem>& items);
+  /// Any log may have changed unseen. Until end_hole(), later entries that do not continue their
+  /// log are kept as remnants.
+  void begin_hole();
+  void end_hole() { before_hole_.clear(); }
   /// After the last round. A log with a gap ends before it, and knows how far it went: the others
   /// have the rest. Where no damage explains the gap its replica is out of service.
   void finish();
@@ -39,6 +44,8 @@ class Redo {
   /// The entries from `first` on are gone, and with them what followed up to `end`.
   void lose(ReplicaLog& log, Index first, LogEnd end);
   void lose_vote(ReplicaState& state, const RepeatedItem& item);
+  /// Whether the first entries after a hole continue the log.
+  void check_after_hole(ReplicaLog& log, const Item& item, bool continues);
   void apply_installed(ReplicaLog& log, const Item& item, ByteView payload);
   void apply_truncation(ReplicaLog& log, const Item& item);
   void apply_trim(ReplicaLog& log, const Item& item, ByteView payload);
@@ -48,6 +55,7 @@ class Redo {
   ReplicaTable& table_;
   Disk& disk_;
   std::vector<EntryHeader> headers_;
+  std::set<Uid> before_hole_;  ///< logs that no entry has continued since
   bool found_damage_ = false;
 };
 

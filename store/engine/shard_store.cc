@@ -95,6 +95,9 @@ Result<void> ShardStore::start() {
     if (log.state().start.index > Index{0}) reaper_.look_at_later(uid);
     if (log.state().life == Life::kDead || log.state().start.index > Index{0}) note_deletion(uid);
   }
+  wants_summaries_ = recovered.has_summaries;
+  summaries_ = SummaryWriter(table_.states, recovered.last_note,
+                             recovered.has_summaries ? recovered.needed_after : RoundNumber{});
   bool recovered_damage = recovered.damaged;
   boot_epoch_ = recovered.highest_epoch.plus(1);
   do {
@@ -150,11 +153,19 @@ void ShardStore::tell_of_cuts() {
 // Without room for the last round as well the start would fail where it could serve: on a full
 // disk.
 Result<RoundWrite> ShardStore::place_boot_round(Recovered recovered) {
-  Boot boot{boot_epoch_, boot_id_, recovered.last.number};
+  Boot boot{boot_epoch_, boot_id_, recovered.last_durable};
   Bytes boots = table_.notes[kBootsNote] = with_boot(note(kBootsNote), boot);
   RoundContent content = std::move(recovered.last_round);
   sealed_ = content.items.empty();
-  add_boot(content, boot, boots);
+  const auto complete = [&] {
+    add_boot(content, boot, boots);
+    if (recovered.has_lost_end) {
+      summaries_.describe_all(content.items, journal_.next_number(), older_image_);
+    } else if (wants_summaries_) {
+      summaries_.describe(content.items, journal_.next_number(), older_image_);
+    }
+  };
+  complete();
   auto write = journal_.place(content);
   if (write.ok() || sealed_ || !passes(write.error())) return write;
   mark<"store: a start has no room to write the last round anew">();
@@ -164,7 +175,7 @@ Result<RoundWrite> ShardStore::place_boot_round(Recovered recovered) {
   sealed_ = true;
   journal_.follow(std::move(recovered.last));
   content = {};
-  add_boot(content, boot, boots);
+  complete();
   return journal_.place(content);
 }
 

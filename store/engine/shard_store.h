@@ -13,6 +13,7 @@
 #include "store/engine/recovery.h"
 #include "store/engine/segment_rewriter.h"
 #include "store/journal/journal.h"
+#include "store/journal/replica_summaries.h"
 #include "store/journal/round_draft.h"
 #include "store/memory/replica_table.h"
 #include "store/segment/segment_filer.h"
@@ -40,6 +41,7 @@ class ShardStore final : public Store {
     reaper_.forget_dead_replicas();
     has_current_formats_ = true;
   }
+  void enable_summaries() override { wants_summaries_ = true; }
   bool may_have_died(Uid uid) const override { return reaper_.may_have_died(uid); }
   void limit_segments(Uid uid, uint64_t bytes) override;
   void limit_segment_age(Uid uid, std::optional<int64_t> ms) override;
@@ -86,13 +88,14 @@ class ShardStore final : public Store {
   RoundNumber durable() const override { return durable_; }
   void submit() override;
   void seal() override;
+  Result<void> record_end() override;
   void renew_journal() override { suspect_until_ = last_round(); }
   Unerased unerased() const override {
     return {erasure_.is_wanted, !erasure_.trimmed.empty(), erasure_.failed.size()};
   }
   bool erase_journal(uint64_t bytes) override;
   bool rewrite_segments(const RewriteStep& step) override;
-  bool lacks_journal() const override { return newest_image_ < deleted_until_; }
+  bool lacks_journal() const override { return older_image_ < deleted_until_; }
   std::vector<std::string> find_deleted_journal_files() override;
   bool is_ready() const override {
     return checkpoint_.is_scanning() && durable_ >= checkpoint_.shows() && !failed_;
@@ -142,6 +145,7 @@ class ShardStore final : public Store {
                       const std::vector<EntryHeader>& headers);
   RoundContent take_content();
   void send(RoundContent content, bool seal);
+  void add_summaries(RoundContent& content, const InFlight& flight);
   void on_direct_progress();
   bool outruns_segments() const;
   void place_round(bool with_image);
@@ -235,6 +239,8 @@ class ShardStore final : public Store {
   SegmentFiler filer_;
   DirectWrites direct_{filer_};
   bool has_current_formats_ = false;
+  bool wants_summaries_ = false;
+  SummaryWriter summaries_;  ///< as of the last round that was sent
   SegmentReads reads_;
   SegmentHeaders segment_headers_;
   Checkpoint checkpoint_{options_, disk_};

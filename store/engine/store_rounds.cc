@@ -5,6 +5,7 @@
 #include "base/mark.h"
 #include "base/mutant.h"
 #include "store/engine/shard_store.h"
+#include "store/journal/end_record.h"
 
 namespace strandlog::store {
 namespace {
@@ -83,11 +84,35 @@ void ShardStore::send(RoundContent content, bool seal) {
   flight.number = journal_.next_number();
   flight.touched = take_touched();
   flight.seal = seal;
+  add_summaries(content, flight);
   in_flight_ = std::move(flight);
   unplaced_ = std::move(content);
   // After a truncation, a new segment may get the name of the one that is still being written.
   in_flight_->awaits_direct_write = direct_.has_abandoned_write();
   if (!in_flight_->awaits_direct_write) place_round(image_is_due());
+}
+
+// The summaries follow every round, so that they are right whenever they are enabled.
+void ShardStore::add_summaries(RoundContent& content, const InFlight& flight) {
+  for (const RoundDurable::Touched& one : flight.touched) {
+    const ReplicaState& state = table_.find(one.uid)->state();
+    summaries_.set(one.uid, {state.life, one.term, one.vote,
+                             std::max(LogEnd{one.last_term, one.last}, state.had)});
+  }
+  if (wants_summaries_) {
+    summaries_.describe(content.items, flight.number, older_image_);
+  } else {
+    summaries_.skip(content.items, flight.number);
+  }
+}
+
+Result<void> ShardStore::record_end() {
+  if (!wants_summaries_ || writing() || failed_) return {};
+  RoundHead head;
+  head.fixed.boot_epoch = boot_epoch_;
+  head.fixed.number = durable_;
+  summaries_.describe_all(head.items, durable_, older_image_);
+  return write_end_record(disk_, journal_.store(), std::move(head));
 }
 
 void ShardStore::on_direct_progress() {
@@ -128,7 +153,7 @@ Result<RoundWrite> ShardStore::place_with_image() {
     return write;
   }
   image_waits_until_ = polls_ + kRetryPolls;
-  bool nothing_else = unplaced_->items.empty();
+  const bool nothing_else = std::ranges::all_of(unplaced_->items, is_description, &Item::kind);
   return nothing_else || !passes(write.error()) ? write : journal_.place(*unplaced_);
 }
 

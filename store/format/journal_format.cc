@@ -331,7 +331,8 @@ Result<RoundHead> decode_round_head(ByteView round, const JournalFileHeader& fil
 std::vector<RepeatedItem> repeat_of(const std::vector<Item>& items) {
   std::map<Uid, RepeatedItem> merged;
   for (const Item& item : items) {
-    if (item.kind == ItemKind::kSeal || belongs_to_image(item.kind)) continue;
+    if (item.kind == ItemKind::kSeal || belongs_to_image(item.kind) || is_description(item.kind))
+      continue;
     RepeatedItem& r = merged[item.uid];
     r.uid = item.uid;
     r.kinds |= 1u << std::min(static_cast<unsigned>(item.kind), kLastKindBit);

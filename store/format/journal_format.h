@@ -60,11 +60,17 @@ enum class ItemKind : uint8_t {
   kReminder = 17,          ///< as kNote; damaged, the one before it counts
   kSegmentReference = 18,  ///< as kEntries, but segments hold them; payload: segment_reference.h
   kImageTail = 19,         ///< as kEntries: the end of the log of the kImageReplica before it
+  kSummary = 20,           ///< a ReplicaSummary; see journal/replica_summaries.h
+  kDigest = 21,            ///< a JournalDigest
 };
 
 constexpr bool belongs_to_image(ItemKind kind) {
   return kind == ItemKind::kImageBegin || kind == ItemKind::kImageReplica ||
          kind == ItemKind::kImageNote || kind == ItemKind::kImageTail;
+}
+/// It changes nothing, and only describes the state after its group commit.
+constexpr bool is_description(ItemKind kind) {
+  return kind == ItemKind::kSummary || kind == ItemKind::kDigest;
 }
 /// Its payload is stored entries, and its CRC is that of their headers.
 constexpr bool holds_entries(ItemKind kind) {

@@ -2,6 +2,7 @@
 #include "store/journal/journal_scan.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace strandlog::store {
 namespace {
@@ -124,23 +125,16 @@ Result<void> check_newest(const JournalScan& scan, const RoundMap& rounds) {
                                       std::to_string(file.header->file_bytes) + " bytes"};
 }
 
-// From the highest head back along `previous`. One lost head is bridged by the head after it; two
-// in a row end the chain.
-void follow_chain(const RoundMap& rounds, JournalScan& scan) {
+// From the highest of the earlier heads back along `previous`. One lost head is bridged by the head
+// after it; two in a row end the chain.
+void extend_chain(JournalScan& scan) {
+  RoundMap rounds = std::exchange(scan.earlier, {});
   scan.reaches_first_round = true;
   if (rounds.empty()) return;
-  scan.highest = rounds.rbegin()->first;
-  std::vector<ChainLink>& chain = scan.chain;
-  auto at = std::prev(rounds.end());
-  for (auto below = at; below != rounds.begin();) {
-    --below;
-    if (below->first <= at->second.fixed.previous) break;
-    bool follows_the_same = below->second.fixed.previous == at->second.fixed.previous;
-    if (follows_the_same) scan.replaced.push_back(below->second);
-  }
-  while (true) {
+  std::vector<ChainLink> chain;
+  for (auto at = std::prev(rounds.end());;) {
     chain.push_back({at->first, at->second});
-    const RoundFixed& fixed = at->second.fixed;
+    const RoundFixed fixed = at->second.fixed;
     if (fixed.previous.value == 0) break;
     at = rounds.find(fixed.previous);
     if (at != rounds.end()) continue;
@@ -149,9 +143,24 @@ void follow_chain(const RoundMap& rounds, JournalScan& scan) {
     at = rounds.find(fixed.before_previous);
     if (at != rounds.end()) continue;
     scan.reaches_first_round = false;
+    rounds.erase(rounds.lower_bound(fixed.before_previous), rounds.end());
+    scan.earlier = std::move(rounds);
     break;
   }
-  std::reverse(chain.begin(), chain.end());
+  scan.chain.insert(scan.chain.begin(), chain.rbegin(), chain.rend());
+}
+
+void follow_chain(RoundMap rounds, JournalScan& scan) {
+  if (!rounds.empty()) {
+    const RoundFixed& last = rounds.rbegin()->second.fixed;
+    scan.highest = last.number;
+    for (auto below = std::next(rounds.rbegin());
+         below != rounds.rend() && below->first > last.previous; ++below) {
+      if (below->second.fixed.previous == last.previous) scan.replaced.push_back(below->second);
+    }
+  }
+  scan.earlier = std::move(rounds);
+  extend_chain(scan);
 }
 
 }  // namespace
@@ -190,6 +199,13 @@ Result<const ScannedRound*> newest_whole_replaced(Disk& disk, const JournalScan&
   return nullptr;
 }
 
+bool cross_hole(JournalScan& scan) {
+  if (scan.reaches_first_round) return false;
+  scan.chain.front().ends_hole = true;
+  extend_chain(scan);
+  return true;
+}
+
 Result<JournalScan> scan_journal(Disk& disk, const StoreId& store) {
   JournalScan scan;
   ASSIGN(scan.files, open_files(disk, store));
@@ -205,7 +221,7 @@ Result<JournalScan> scan_journal(Disk& disk, const StoreId& store) {
     ++scan.files_in_use;
   }
   if (scan.files_in_use > 0) TRY(check_newest(scan, rounds));
-  follow_chain(rounds, scan);
+  follow_chain(std::move(rounds), scan);
   return scan;
 }
 

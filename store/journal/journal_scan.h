@@ -29,6 +29,7 @@ struct ScannedRound {
 struct ChainLink {
   RoundNumber number;
   std::optional<ScannedRound> found;
+  bool ends_hole = false;  ///< an unknown number of group commits before it are lost too
 };
 
 struct JournalScan {
@@ -42,11 +43,16 @@ struct JournalScan {
   bool reaches_first_round = false;  ///< chain.front() is the first round of the store's life, or
                                      ///< there is none
   RoundNumber highest;               ///< of any head seen, of rounds cut included
+  std::map<RoundNumber, ScannedRound> earlier;  ///< before the chain, if that reaches no further
 };
 
 /// Opens every file of the journal and finds all round heads, page by page where the chain of
 /// lengths breaks. Blocks. The handles stay open and belong to the caller.
 Result<JournalScan> scan_journal(Disk& disk, const StoreId& store);
+
+/// Extends the chain back across the group commits that are missing before it. That gap may also be
+/// a reused file, so call it only if they are needed. False if the chain begins at the first one.
+bool cross_hole(JournalScan& scan);
 
 /// The newest of `replaced` that is whole; null: none is. Blocks; `memory` grows as needed.
 Result<const ScannedRound*> newest_whole_replaced(Disk& disk, const JournalScan& scan,

@@ -92,6 +92,7 @@ strandlog_test(sim_test
     identity_test.cc
     injector_test.cc
     journal_test.cc
+    journal_hole_test.cc
     logs_test.cc
     losses_test.cc
     lost_test.cc

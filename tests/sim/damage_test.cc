@@ -217,7 +217,9 @@ TEST(Damage, InOneReplicaHoldsUpTheSearchInNoOther) {
 // ---------------------------------------------------------------------------------- in the journal
 
 bool holds_entries_of(const store::RoundHead& head, Uid uid) {
-  auto others = [&](const store::Item& item) { return item.uid != uid; };
+  auto others = [&](const store::Item& item) {
+    return item.uid != uid && !store::is_description(item.kind);
+  };
   auto entries = [](const store::Item& item) { return item.kind == store::ItemKind::kEntries; };
   return std::any_of(head.items.begin(), head.items.end(), entries) &&
          std::none_of(head.items.begin(), head.items.end(), others);

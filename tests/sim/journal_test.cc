@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "store/journal/journal_scan.h"
 #include "tests/sim/story.h"
@@ -154,7 +155,9 @@ bool ends_with_a_seal(FakeDisk image, const StoreId& id) {
   std::optional<store::Pages> memory;
   const auto round = store::read_round(image, *scan, last, memory);
   const auto head = store::decode_round_head(*round, *scan->files[last.file].header);
-  return head->items.size() == 1 && head->items[0].kind == store::ItemKind::kSeal;
+  return std::ranges::all_of(head->items | std::views::drop(1), store::is_description,
+                             &store::Item::kind) &&
+         head->items[0].kind == store::ItemKind::kSeal;
 }
 
 TEST(Journal, EndsWithASealThoughAStopRunsOutOfPatience) {

@@ -29,6 +29,7 @@ strandlog_test(store_test
     store_model.cc
     store_crash_test.cc
     store_erasure_test.cc
+    store_hole_test.cc
     store_cut_test.cc
     store_damage_test.cc
     store_direct_test.cc

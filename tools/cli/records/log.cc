@@ -264,6 +264,9 @@ Result<TopicId> choose_topic(Invocation& invocation, const store::Inspection& in
 
 bool is_in_open_transaction(const store::InspectedEntry& one) {
   if (one.entry.header.kind != EntryKind::kData) return false;
+  // After a gap, the marker that aborted it may be lost.
+  if (one.entry.header.index > one.log.last)
+    return store::transactional_producer_of(one.entry.body).has_value();
   const auto& open = one.log.producers.transactions().open();
   const auto found = open.find(store::transactional_producer_of(one.entry.body).value_or(-1));
   return found != open.end() && found->second.first_index <= one.entry.header.index;
