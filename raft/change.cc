@@ -146,6 +146,13 @@ void Group::Impl::continue_alone() {
   hurry_timer();
 }
 
+void Group::Impl::give_up_missing_entries() {
+  if (log_.end() >= had_ || in_lease() || !is_sole_voter()) return;
+  memberships_.go_on_with(membership().voters);
+  had_ = {};
+  become_follower(term(), Uid{});
+}
+
 void Group::Impl::tell_gone(const Message& request) {
   // A leader of an older term may not know who became a member since.
   const Term asker = request.term.previous();

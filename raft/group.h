@@ -227,6 +227,9 @@ class Group {
   /// both, so nothing is lost and no loss is marked. It elects itself and appends a configuration
   /// with `awaits_voter`; until then, call it again after a restart. Nothing while it has a leader.
   void continue_alone();
+  /// For the only voter, whose log has lost its end (Restored::had): it elects itself, and marks
+  /// the loss as after go_on_with(). Nothing if the log is complete.
+  void give_up_missing_entries();
   /// Entries that damage took from this log (Restored::had), wherever they were left; `found` is
   /// filled like an append. The caller knows that these very entries stood there. Nothing for who
   /// lacks none, or follows a leader: that one sends them.

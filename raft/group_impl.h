@@ -90,6 +90,7 @@ class Group::Impl {
   Result<Index> change_membership(const MembershipChange& change);
   void go_on_with(const std::vector<Member>& left);
   void continue_alone();
+  void give_up_missing_entries();
   // follower.cc
   void learn_commit(Term of_term, Index commit);
   void regain(const Append& found);

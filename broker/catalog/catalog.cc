@@ -367,6 +367,8 @@ void Catalog::apply_one(const wire::GroupMembers& command) {
   CatalogPartition* partition = find(command.where);
   if (!partition || partition->creation != command.creation || command.voters.empty()) return;
   if (command.configuration < partition->configuration) return;
+  if (partition->written_off.erase(CatalogPartition::kMissingEntries) > 0)
+    changes_.partitions.insert(command.where);
   if (command.configuration > partition->configuration) take_voters(command, *partition);
   const auto& move = partition->move;
   if (move && move->cancelled && move->to.uid == command.without) {
@@ -424,6 +426,7 @@ void Catalog::apply_one(const wire::catalog::WriteOff& command) {
     written_off_.insert(lost.store);
     if (partition->find(lost.uid) != nullptr) partition->written_off.insert(lost.uid);
   }
+  if (command.lost.empty()) partition->written_off.insert(CatalogPartition::kMissingEntries);
   partition->configuration = Index{};  // those that are left may have a shorter log
   changes_.partitions.insert(command.where);
   if (const CatalogTopic* owner = topic(command.where.topic);

@@ -39,7 +39,9 @@ struct CatalogPartition {
   std::optional<CatalogMove> move = {};
   uint32_t copies = 0;             ///< so many replicas it should have; the catalog's own: 0
   std::set<Uid> written_off = {};  ///< until the others have gone on without them
-  Offset deleted_below = {};       ///< readers get no record below it; see SetLogStart
+  /// In `written_off`, it stands for the entries that the partition's only replica has lost.
+  static constexpr Uid kMissingEntries{};
+  Offset deleted_below = {};  ///< readers get no record below it; see SetLogStart
   /// The brokers of the last reassignment, in its order. A move to another broker clears them.
   std::vector<BrokerId> assigned = {};
   int64_t held_until_ms = 0;  ///< the balancer leaves the partition alone until then

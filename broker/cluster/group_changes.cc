@@ -110,7 +110,10 @@ bool GroupChanges::tidy(const Replica& replica, std::vector<wire::GroupMembers>&
   wire::TopicPartition where{replica.spec.topic, replica.spec.partition};
   const auto* partition = catalog_.partition(where);
   const bool has_losses = partition && !partition->written_off.empty();
-  if (has_losses && partition->find(uid) && !knows_more(replica)) {
+  // CutLogs acts on that. The report of the new leader ends it.
+  const bool gives_up_entries =
+      has_losses && partition->written_off.contains(CatalogPartition::kMissingEntries);
+  if (has_losses && !gives_up_entries && partition->find(uid) && !knows_more(replica)) {
     std::vector<wire::CatalogReplica> left = partition->copies_made();
     std::erase_if(left, [&](const auto& one) { return partition->written_off.contains(one.uid); });
     replicas_.go_on_with(uid, left);
@@ -119,7 +122,7 @@ bool GroupChanges::tidy(const Replica& replica, std::vector<wire::GroupMembers>&
   if (!partition || partition->group != replica.spec.group || !partition->created)
     return has_losses;
   const raft::Membership& now = replica.group->membership();
-  if (!is_known(*partition, now)) {
+  if (!is_known(*partition, now) || gives_up_entries) {
     news.push_back({where, partition->creation, now.index, to_wire(now).voters});
   } else if (!partition->move && !now.learners.empty()) {
     change(*replicas_.find(uid), now.voters, {});

@@ -77,6 +77,16 @@ void CatalogRecovery::write_off_catalog(const ReplyTo& to, bool dry_run, wire::A
     return to.fail(Code::kStale, "this broker has no replica of the catalog: try another broker");
   }
   wire::Configuration members = to_wire(replica->group->membership());
+  if (members.voters.size() == 1 && members.outgoing.empty() && reports_.empty() &&
+      members.voters.front().uid == replica->spec.uid && replica->stored->is_short()) {
+    if (const auto agreed = check_other_brokers(replica->group->membership()); !agreed.ok())
+      return to.fail(agreed.error().code, agreed.error().text);
+    if (!dry_run) {
+      reporter_.tell(events::kCatalogForced, {kv("brokers", copies_text(members.voters))});
+      replicas_.give_up_missing_entries(replica->spec.uid, archive);
+    }
+    return to.answer(wire::DoneAnswer{0, replica->group->membership().index});
+  }
   std::vector<Copies> halves = {members.voters};
   if (!members.outgoing.empty()) halves.push_back(members.outgoing);
   auto losses = losses_of(health_, "the catalog", halves,

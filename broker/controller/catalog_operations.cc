@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/catalog/feature_level.h"
 #include "broker/catalog/internal_replicas.h"
 #include "broker/controller/access_changes.h"
 #include "broker/controller/catalog_losses.h"
@@ -308,6 +309,12 @@ OperatorRequests::Planned OperatorRequests::plan_for(const wire::WriteOffRequest
   const CatalogPartition* partition = catalog_.partition(request.where);
   if (!partition) return Error{Code::kNotFound, "partition " + name + " does not exist"};
   if (!partition->created) return Error{Code::kConflict, name + " is still being created: retry"};
+  if (partition->copies_made().size() == 1 && !catalog_.is_lost(partition->replicas.front()) &&
+      health_.is_truncated(partition->replicas.front())) {
+    TRY(require_feature_level(catalog_, kLevelSalvage, "continuing after a hole in the journal"));
+    if (!partition->written_off.empty() || request.dry_run) return {std::nullopt};
+    return {wire::catalog::WriteOff{request.where, partition->creation, {}, request.archive}};
+  }
   std::vector<Copies> halves = {partition->replicas};
   if (partition->copies_made().size() > partition->replicas.size()) {
     halves.push_back(partition->copies_made());  // the learner may be a voter already

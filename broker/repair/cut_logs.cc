@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "broker/repair/gap_filler.h"
 
 namespace strandlog::broker {
 namespace {
@@ -66,6 +67,33 @@ void CutLogs::regain(Replica& replica, const store::ReplicaState& state) {
     }
   }
   lacking_[uid] = {uid, first, end, {}};
+  const raft::Membership& members = replica.group->membership();
+  if (members.voters.size() == 1 && members.outgoing.empty() && members.is_voter(uid))
+    continue_alone(replica);
+}
+
+void CutLogs::continue_alone(Replica& replica) {
+  const store::ReplicaSpec& spec = replica.spec;
+  const store::ReplicaState& log = *replica.stored;
+  const CatalogPartition* partition = catalog_.partition({spec.topic, spec.partition});
+  // A catalog that is being replayed may still have the decision about an earlier loss.
+  if (!broker_state_.is_registered || partition == nullptr ||
+      partition->find(spec.uid) == nullptr ||
+      !partition->written_off.contains(CatalogPartition::kMissingEntries)) {
+    return reporter_.conditions().raise(
+        condition_kind("repair-needs-operator"),
+        "has lost entries of " + spec.topic_name + "/" + std::to_string(spec.partition) +
+            " that no other replica has: run `strandlog restore force`");
+  }
+  // A later commit could take effect for an open transaction whose abort lay in the gap.
+  if (!is_internal_topic(spec.topic_name) && log.producers.transactions().open().empty()) {
+    const Bytes remnant = store_.remnant(spec.uid, log.last.plus(1), kMostLeftBytes);
+    if (std::vector<uint8_t> run = fill_gap(log, remnant, kMostLeftBytes); !run.empty()) {
+      replicas_.regain(replica, Bytes::take(std::move(run)));
+      return;
+    }
+  }
+  replicas_.give_up_missing_entries(spec.uid);
 }
 
 std::vector<wire::DamagedEntries> CutLogs::lacking(size_t most) const {

@@ -6,18 +6,25 @@
 
 #include "broker/common/turn.h"
 #include "broker/replication/replicas.h"
+#include "broker/view/shard_context.h"
 #include "store/store.h"
 
 namespace strandlog::broker {
 
 /// A leader sends what is missing by itself. Where none is heard, perhaps because all copies were
 /// cut, each log takes what its journal still has behind the damage, and tells the other brokers
-/// what it lacks before that (ADR 30); `Mending` there sends it. Used by the shard's thread.
+/// what it lacks before that (ADR 30); `Mending` there sends it. A partition's only replica waits
+/// for `restore force` instead. Used by the shard's thread.
 class CutLogs {
  public:
   /// Those that a start found in the store.
-  CutLogs(const Turn& turn, store::Store& store, Replicas& replicas)
-      : turn_(turn), store_(store), replicas_(replicas) {
+  explicit CutLogs(const ShardContext& context)
+      : turn_(context.turn),
+        store_(context.store),
+        replicas_(context.replicas),
+        catalog_(context.catalog),
+        broker_state_(context.broker_state),
+        reporter_(context.reporter) {
     find_cut_logs();
   }
 
@@ -37,11 +44,15 @@ class CutLogs {
   };
   void find_cut_logs();
   void regain(Replica& replica, const store::ReplicaState& state);
+  void continue_alone(Replica& replica);
   void take(Replica& replica, const wire::DamagedEntries& lacks, const std::vector<Bytes>& frames);
 
   const Turn& turn_;
   store::Store& store_;
   Replicas& replicas_;
+  const Catalog& catalog_;
+  const BrokerState& broker_state_;
+  EventReporter& reporter_;
   std::map<Uid, Cut> cut_;
   std::map<Uid, wire::DamagedEntries> lacking_;
 };

@@ -15,7 +15,7 @@ struct RepairServices : Service {
   explicit RepairServices(const ShardContext& context)
       : scrub(context.config, context.self, context.turn, context.store, context.reporter,
               context.replicas.new_ticket()),
-        cut_logs(context.turn, context.store, context.replicas),
+        cut_logs(context),
         mending(context.turn, context.store, context.replicas, context.peers, context.catalog,
                 context.health, context.metrics, context.reporter),
         read_back(context) {}

@@ -48,7 +48,8 @@ void Replicas::open(Uid uid, bool active) {
   const raft::Membership& members = restored.memberships.back();
   const bool is_alone =
       members.voters.size() == 1 && members.outgoing.empty() && members.voters.front().uid == uid;
-  if (state.is_short() && is_alone) {
+  // The lost entries of a catalog may have added voters, and no other source would say so.
+  if (state.is_short() && is_alone && state.spec.topic.is_nil() && !peers_.remembered().empty()) {
     return on_fault(uid, "its entries after " + std::to_string(state.last.value) +
                              " are corrupt, and no other replica has them");
   }
@@ -258,6 +259,14 @@ void Replicas::continue_alone(Uid uid) {
   Replica* replica = find(uid);
   if (!replica || !replica->group) return;
   replica->group->continue_alone();
+  host_.touch(uid);
+}
+
+void Replicas::give_up_missing_entries(Uid uid, wire::ArchiveUse archive) {
+  Replica* replica = find(uid);
+  if (!replica || !replica->group) return;
+  replica->archive_use = archive;
+  replica->group->give_up_missing_entries();
   host_.touch(uid);
 }
 

@@ -201,6 +201,8 @@ class Replicas {
                   wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
   /// As raft::Group::continue_alone().
   void continue_alone(Uid uid);
+  /// As raft::Group::give_up_missing_entries().
+  void give_up_missing_entries(Uid uid, wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
 
   void heard(BrokerId broker, BootId boot, uint64_t leaderships_lost, bool is_echo = true);
   bool is_heard(BrokerId broker) const { return host_.is_heard(broker); }

@@ -160,6 +160,16 @@ bool PeerHealth::is_faulty(const wire::CatalogReplica& replica) const {
   return told && told->contains(replica.uid);
 }
 
+bool PeerHealth::is_truncated(const wire::CatalogReplica& replica) const {
+  if (replica.broker == self_.address.broker) {
+    const auto own = replicas_.all().find(replica.uid);
+    return own != replicas_.all().end() && own->second.group && own->second.stored->is_short();
+  }
+  const auto told = lacking_elsewhere_.find(replica.broker);
+  return told != lacking_elsewhere_.end() && is_reachable(replica.broker) &&
+         std::ranges::contains(told->second, replica.uid, &wire::DamagedEntries::uid);
+}
+
 bool PeerHealth::is_damaged(const wire::CatalogReplica& replica) const {
   const auto* told =
       told_of(self_.address.broker, replica.broker, replicas_.damaged(), damaged_elsewhere_);

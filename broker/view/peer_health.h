@@ -93,6 +93,8 @@ class PeerHealth {
                                          const wire::LeaderNotice* leader) const;
   /// The replica is out of service.
   bool is_faulty(const wire::CatalogReplica& replica) const;
+  /// Its journal has lost entries, which no leader is sending.
+  bool is_truncated(const wire::CatalogReplica& replica) const;
   /// The replica is in service, but has corrupt entries.
   bool is_damaged(const wire::CatalogReplica& replica) const;
   /// Another replica of the partition may have some of those entries.

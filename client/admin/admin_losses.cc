@@ -105,11 +105,11 @@ Result<std::vector<StrandedPartition>> AdminCore::list_stranded() {
       if (!partition.created || partition.leader != BrokerId{}) continue;
       const wire::TopicPartition where{topic.id, partition.partition};
       const bool seems_whole = has_majority(*answer, partition);
-      if (seems_whole && !lacks_newcomer(*answer, where, partition)) continue;  // it will elect one
+      if (seems_whole && !is_stranded(*answer, where, partition)) continue;  // it will elect one
       for (const auto& replica : partition.replicas) copies.push_back({replica.broker, where});
       found[where] = stranded_outline(*answer, topic.name, partition);
       if (seems_whole) {
-        found[where].lost.push_back(number_of(partition.move->to));
+        if (partition.move) found[where].lost.push_back(number_of(partition.move->to));
         found[where].state = "ready";
       }
       if (topic.name == kCatalogTopic) judge_catalog(*answer, found[where]);
@@ -124,12 +124,14 @@ Result<std::vector<StrandedPartition>> AdminCore::list_stranded() {
   return out;
 }
 
-// Its disk was lost when the group may have given it a vote: the catalog knows both.
-bool AdminCore::lacks_newcomer(const Answered& metadata, const wire::TopicPartition& where,
-                               const Answered::Partition& partition) {
-  if (!partition.move) return false;
+// Metadata shows neither a sole replica that has lost entries, nor a learner whose disk was lost
+// when the group may have given it a vote.
+bool AdminCore::is_stranded(const Answered& metadata, const wire::TopicPartition& where,
+                            const Answered::Partition& partition) {
+  const bool is_alone = partition.replicas.size() == 1;
+  if (!partition.move && !is_alone) return false;
   if (where == wire::TopicPartition{}) return write_off_catalog(metadata, true).ok();
-  return metadata.catalog_leader != BrokerId{} && partition.move->made &&
+  return metadata.catalog_leader != BrokerId{} && (is_alone || partition.move->made) &&
          operate(wire::WriteOffRequest{where, true}).ok();
 }
 
