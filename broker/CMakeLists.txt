@@ -271,6 +271,7 @@ strandlog_library(broker
     queue/schedule.cc
     queue/unloaded_jobs.cc
     repair/cut_logs.cc
+    repair/gap_filler.cc
     repair/mending.cc
     repair/read_back.cc
     repair/scrub.cc
@@ -351,6 +352,7 @@ strandlog_library(node
     daemon/security_settings.cc
     daemon/settings.cc
     daemon/source_threads.cc
+    daemon/state_directory.cc
     daemon/token_keys.cc
   DEPS strandlog_http strandlog_broker strandlog_bucket strandlog_oauth strandlog_source strandlog_stream_server)
 

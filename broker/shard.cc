@@ -333,7 +333,7 @@ bool Shard::knows_other_members() const {
 }
 
 // A leader repeats that it leads, and knows within a second when no majority hears it any more.
-bool Shard::is_led_everywhere() const {
+std::optional<std::set<GroupId>> Shard::unled_groups() const {
   std::set<GroupId> led_here;
   for (const auto& [uid, replica] : replicas_.all()) {
     if (replica.leads()) led_here.insert(replica.spec.group);
@@ -346,17 +346,18 @@ bool Shard::is_led_everywhere() const {
   };
   const CatalogFollower& follower = cluster_->control.follower();
   const bool knows_all = follower.begun() && !follower.registration() && is_led(follower.group());
-  if (!knows_all || !broker_state_.outcast.empty() || !catalog_.written_off().empty()) return false;
-  if (!replicas_.damaged().empty()) return false;
+  if (!knows_all || !broker_state_.outcast.empty() || !catalog_.written_off().empty()) return {};
+  if (!replicas_.damaged().empty()) return {};
   for (const auto& [broker, damaged] : health_.damaged_elsewhere()) {
-    if (!damaged.empty() && catalog_.brokers().contains(broker)) return false;
+    if (!damaged.empty() && catalog_.brokers().contains(broker)) return {};
   }
+  std::set<GroupId> unled;
   for (const auto& [id, topic] : catalog_.topics()) {
     for (const auto& partition : topic.partitions) {
-      if (!is_led(partition.group)) return false;
+      if (!is_led(partition.group)) unled.insert(partition.group);
     }
   }
-  return true;
+  return unled;
 }
 
 bool Shard::has_all_copies() const {

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -52,6 +53,7 @@ class Shard {
   Time next_deadline() const;
   /// Starts a clean stop: hands leaderships over. stopped() tells when the process may end.
   void begin_stop();
+  bool is_stopping() const { return broker_state_.is_stopping; }
   bool stopped() const;
   /// Set when the process must end at once. kStale: the store is an older copy, and nobody needs
   /// it; any other: the disk failed.
@@ -64,7 +66,9 @@ class Shard {
   /// Whether what this broker once had, and lost or set aside, is with others as far as anybody can
   /// tell: its catalog is up to date, each partition has a leader that a majority heard a moment
   /// ago, none lacks a record, and nothing was ever given up (ADR 18).
-  bool is_led_everywhere() const;
+  bool is_led_everywhere() const { return unled_groups() == std::set<GroupId>(); }
+  /// The groups that lack such a leader. Nothing if one of the other conditions does not hold.
+  std::optional<std::set<GroupId>> unled_groups() const;
   /// Nor is any replica on its way, nor one of a topic lost.
   bool has_all_copies() const;
   ReadBacks& read_backs() { return health_.read_backs(); }
@@ -92,6 +96,7 @@ class Shard {
   void add_quarantined(const GroupId& group, wire::QuarantinedLog log) {
     broker_state_.quarantined[group] = std::move(log);
   }
+  void forget_quarantined(const GroupId& group) { broker_state_.quarantined.erase(group); }
   void forget_quarantined(const std::string& directory) {
     std::erase_if(broker_state_.quarantined,
                   [&](const auto& entry) { return entry.second.directory == directory; });

@@ -125,6 +125,8 @@ inline constexpr ConditionKind kConditionKinds[] = {
      "The broker cannot use its changed key or certificate files"},
     {"snapshot-failing", "runbooks/disks.md#an-internal-log-keeps-growing",
      "An internal log could not take a snapshot for a minute", 30'000, 60'000},
+    {"tables-in-memory", "runbooks/disks.md#tables-are-kept-in-memory",
+     "The broker cannot use state/, and keeps its tables in memory", 5000},
     {"tiering-failing", "runbooks/tiered-storage.md#tiering-fails",
      "Partitions cannot move their records to the archive"},
     {"transactional-ids-full", "runbooks/clients.md#a-limit-is-reached",

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <ranges>
 #include <utility>
 
 #include "base/log.h"
 #include "broker/common/counters.h"
+#include "store/format/segment_format.h"
 
 namespace strandlog::broker {
 namespace {
@@ -54,12 +56,11 @@ void LostSpace::look(Shard& shard, Time now) {
   const auto next = std::find_if(left_.begin(), left_.end(), [&](const store::Identity& store) {
     return store.cluster == shard.cluster();
   });
-  if (next == left_.end() || !shard.is_led_everywhere()) {
-    spare_since_.reset();
-    return;
-  }
-  if (!spare_since_) spare_since_ = now;
+  const auto unled = shard.unled_groups();
+  if (next == left_.end() || !unled) return spare_since_.reset();
+  if (std::exchange(unled_, *unled) != *unled || !spare_since_) spare_since_ = now;
   if (now < spare_since_->plus_ms(kSpareForMs)) return;
+  if (!unled->empty()) return look_at_replicas(shard, next->store, *unled);
   uint64_t reclaimable = 0;
   for (const store::Identity& one : left_)
     reclaimable += one.cluster == shard.cluster() ? bytes_[one.store] : 0;
@@ -67,21 +68,42 @@ void LostSpace::look(Shard& shard, Time now) {
   const bool has_place = left_.size() < store::DataDirectory::kMostLost;
   if (!shard.is_full() && (has_place || !shard.has_all_copies())) return read_.clear();
   if (!are_remaining_replicas_read(shard)) return;
-  remove(next->store,
+  remove(next->store, {},
          shard.is_full() ? "the disk is full" : "the limit of quarantined stores is reached");
   read_.clear();
   shard.forget_quarantined(path_of(next->store));
   left_.erase(next);
 }
 
+void LostSpace::look_at_replicas(Shard& shard, const StoreId& store,
+                                 const std::set<GroupId>& unled) {
+  std::vector<Segments>& all = segments_[store];
+  const auto is_spare = [&](const Segments& one) { return !unled.contains(one.group); };
+  uint64_t reclaimable = 0;
+  std::vector<Uid> spare;
+  for (const Segments& one : all | std::views::filter(is_spare)) {
+    reclaimable += one.bytes;
+    spare.push_back(one.uid);
+  }
+  shard.set_counter(counter_name("disk_reclaimable_bytes"), reclaimable);
+  if (spare.empty() || !shard.is_full()) return read_.clear();
+  if (!are_remaining_replicas_read(shard, unled)) return;
+  for (const Segments& one : all | std::views::filter(is_spare))
+    shard.forget_quarantined(one.group);
+  std::erase_if(all, is_spare);
+  bytes_[store] -= std::min(bytes_[store], reclaimable);
+  remove(store, std::move(spare), "the disk is full");
+  read_.clear();
+}
+
 // What the reads find corrupt is reported with them, and ends is_led_everywhere() until its repair.
-bool LostSpace::are_remaining_replicas_read(Shard& shard) {
+bool LostSpace::are_remaining_replicas_read(Shard& shard, const std::set<GroupId>& unled) {
   const Catalog& catalog = shard.catalog();
   bool are_read = true;
   const auto check = [&](const CatalogPartition& partition) {
     std::vector<wire::CatalogReplica> remaining = partition.replicas;
     std::erase_if(remaining, [&](const auto& one) { return catalog.is_lost(one); });
-    if (partition.on(shard.config().id) == nullptr ||
+    if (partition.on(shard.config().id) == nullptr || unled.contains(partition.group) ||
         remaining.size() >= ReadBacks::kEnoughReplicas)
       return;
     for (const wire::CatalogReplica& replica : remaining) {
@@ -119,20 +141,32 @@ void LostSpace::list_replicas(Shard& shard) {
       continue;
     }
     for (const store::InspectedReplica& replica : inspection->replicas) {
-      if (replica.life != store::Life::kDead)
-        shard.add_quarantined(replica.spec.group,
-                              {one.broker, path_of(one.store), replica.start, replica.end});
+      if (replica.life == store::Life::kDead) continue;
+      const uint64_t bytes =
+          bytes_below(path_of(one.store) + "/" + store::segment_directory(replica.spec.uid));
+      // A replica that the catalog does not name may be the only copy of its records.
+      const auto* partition =
+          shard.catalog().partition({replica.spec.topic, replica.spec.partition});
+      if (bytes > 0 && partition != nullptr && partition->group == replica.spec.group)
+        segments_[one.store].push_back({replica.spec.uid, replica.spec.group, bytes});
+      shard.add_quarantined(replica.spec.group,
+                            {one.broker, path_of(one.store), replica.start, replica.end});
     }
   }
 }
 
-void LostSpace::remove(const StoreId& store, const std::string& why) {
-  LOG(kWarn, "deleting a quarantined store: all its partitions have a leader without it",
+void LostSpace::remove(const StoreId& store, std::vector<Uid> replicas, const std::string& why) {
+  LOG(kWarn,
+      replicas.empty() ? "deleting a quarantined store: all its partitions have a leader without it"
+                       : "deleting the quarantined segments of partitions that have a leader",
       kv("store", store), kv("why", why));
   is_removing_ = true;
-  remover_ = std::jthread([this, store, sink = LogScope::current()](const std::stop_token& stop) {
+  remover_ = std::jthread([this, store, replicas = std::move(replicas),
+                           sink = LogScope::current()](const std::stop_token& stop) {
     const LogScope scope(sink);
-    if (auto removed = stores_.remove(store, stop); !removed.ok()) {
+    const auto removed = replicas.empty() ? stores_.remove(store, stop)
+                                          : stores_.remove_segments(store, replicas, stop);
+    if (!removed.ok()) {
       LOG(kWarn, "cannot delete a quarantined store", kv("why", removed.error().text));
     }
     is_removing_ = false;

@@ -26,10 +26,19 @@ class LostSpace {
   void look(Shard& shard, Time now);
 
  private:
-  void remove(const StoreId& store, const std::string& why);
+  struct Segments {
+    Uid uid;
+    GroupId group;
+    uint64_t bytes = 0;
+  };
+
+  /// While some partitions have no leader: the segments of the others' replicas can go.
+  void look_at_replicas(Shard& shard, const StoreId& store, const std::set<GroupId>& unled);
+  /// Without `replicas`, the whole store.
+  void remove(const StoreId& store, std::vector<Uid> replicas, const std::string& why);
   /// Of the partitions with a replica on this broker that have fewer than three. It asks for the
   /// reads, so call it until it returns true.
-  bool are_remaining_replicas_read(Shard& shard);
+  bool are_remaining_replicas_read(Shard& shard, const std::set<GroupId>& unled = {});
 
   /// Tells the shard which replicas a store has, once a partition may need one of them.
   void list_replicas(Shard& shard);
@@ -40,6 +49,8 @@ class LostSpace {
   std::map<StoreId, std::future<Result<store::Inspection>>> listings_;
   std::vector<store::Identity> left_;  ///< none comes while the process runs
   std::map<StoreId, uint64_t> bytes_;
+  std::map<StoreId, std::vector<Segments>> segments_;  ///< of the stores that were listed
+  std::set<GroupId> unled_;                            ///< at the last look
   Time next_look_;
   Index checked_at_;  ///< the catalog that needed none of the stores
   std::optional<Time> spare_since_;

@@ -10,12 +10,12 @@
 #include "broker/daemon/lost_space.h"
 #include "broker/daemon/ports.h"
 #include "broker/daemon/source_threads.h"
+#include "broker/daemon/state_directory.h"
 #include "broker/http/port.h"
 #include "store/directory/data_directory.h"
+#include "store/directory/overwrite_in_place.h"
 #include "store/directory/secure_mark.h"
 #include "store/disk/posix_disk.h"
-#include "store/state/memory_state_store.h"
-#include "store/state/rocks_state_store.h"
 
 namespace strandlog::broker {
 namespace {
@@ -33,22 +33,6 @@ Result<void> listen_for_http(http::Port& port, const Settings& settings) {
     return {};
   }
   return listening;
-}
-
-// The tables can be rebuilt from the logs, so the broker starts without them if it must.
-Result<std::unique_ptr<store::StateStore>> open_state(const std::string& path, Clock& clock,
-                                                      Events& told) {
-  auto opened = store::RocksStateStore::open(path);
-  if (opened.ok()) {
-    if (!opened->dropped.empty()) {
-      told.tell(clock.wall_ms(), events::kStateDamaged, {kv("why", opened->dropped)});
-    }
-    return std::unique_ptr<store::StateStore>(std::move(opened->store));
-  }
-  if (opened.error().code == Code::kLocked) return opened.error();
-  LOG(kWarn, "state/ cannot be used: its tables will be rebuilt at every startup",
-      kv("why", opened.error().text));
-  return std::unique_ptr<store::StateStore>(std::make_unique<store::MemoryStateStore>());
 }
 
 /// Whether other brokers can rebuild this one: they have said so, or its settings name some.
@@ -128,10 +112,12 @@ class Node::Runner {
   Result<void> open_and_serve();
   /// Leaves an empty data directory, or logs why it cannot.
   bool quarantine(const Error& why);
+  /// The broker has stopped by itself, to move its tables to the disk.
+  bool is_reopening() const { return is_reopening_; }
 
  private:
   Result<void> serve(Shard& shard, Ports& ports, store::PosixDisk& disk,
-                     store::DataDirectory& directory, Clock& clock);
+                     store::DataDirectory& directory, StateDirectory& state, Clock& clock);
   void publish_counters(Shard& shard, const store::PosixDisk& disk);
 
   const OptionValues& values_;
@@ -144,6 +130,7 @@ class Node::Runner {
                                    settings_.compile_protobuf, registry_clock_};
   http::Port http_;
   Events events_{SystemRandom().next()};
+  bool is_reopening_ = false;
 };
 
 void Node::Runner::publish_counters(Shard& shard, const store::PosixDisk& disk) {
@@ -163,7 +150,8 @@ void Node::Runner::publish_counters(Shard& shard, const store::PosixDisk& disk) 
 }
 
 Result<void> Node::Runner::serve(Shard& shard, Ports& ports, store::PosixDisk& disk,
-                                 store::DataDirectory& directory, Clock& clock) {
+                                 store::DataDirectory& directory, StateDirectory& state,
+                                 Clock& clock) {
   constexpr int64_t kLongestWaitUs = 1'000'000;
   std::string reported;
   LostSpace lost(directory.path());
@@ -171,7 +159,7 @@ Result<void> Node::Runner::serve(Shard& shard, Ports& ports, store::PosixDisk& d
   Time publish_at;
   uint64_t busy_us = 0;
   http::Gateway& gateway = http_.gateway();
-  const std::vector<int> wake_fds = {disk.wake_fd(), host_.control_fd(), gateway.wake_fd()};
+  std::vector<int> wake_fds = {disk.wake_fd(), host_.control_fd(), gateway.wake_fd()};
   for (;;) {
     const Time began = clock.now();
     shard.run_once();
@@ -189,10 +177,16 @@ Result<void> Node::Runner::serve(Shard& shard, Ports& ports, store::PosixDisk& d
       publish_counters(shard, disk);
       shard.set_counter(counter_name("loop_busy_us_total"), busy_us);
       TRY(ports.refresh());
-      if (std::string state = shard.stage().text; state != reported) {
-        LOG(kInfo, "state", kv("now", state));
-        host_.on_state(state);
-        reported = state;
+      if (std::string stage = shard.stage().text; stage != reported) {
+        LOG(kInfo, "state", kv("now", stage));
+        host_.on_state(stage);
+        reported = stage;
+      }
+      if (!shard.is_stopping() && state.has_recovered(shard, now)) {
+        LOG(kInfo, "state/ can be used again: reopening the data directory");
+        is_reopening_ = true;
+        std::erase(wake_fds, host_.control_fd());  // the next shard gets what the host asks for
+        shard.begin_stop();
       }
     }
     const auto http_wait = gateway.serve(
@@ -201,7 +195,7 @@ Result<void> Node::Runner::serve(Shard& shard, Ports& ports, store::PosixDisk& d
     busy_us += static_cast<uint64_t>(ended.us - began.us);
     const int64_t until = std::min(deadline.us - ended.us, http_wait.count());
     ports.wait(std::min(until, kLongestWaitUs), wake_fds);
-    if (ports.was_readable(host_.control_fd())) TRY(host_.on_control(shard));
+    if (!is_reopening_ && ports.was_readable(host_.control_fd())) TRY(host_.on_control(shard));
   }
   labels.on_stop(shard);
   LOG(kInfo, "stopped");
@@ -209,11 +203,16 @@ Result<void> Node::Runner::serve(Shard& shard, Ports& ports, store::PosixDisk& d
 }
 
 Result<void> Node::Runner::open_and_serve() {
+  is_reopening_ = false;
   SystemClock clock;
   SystemRandom random;
   ASSIGN(auto directory,
          store::DataDirectory::open_or_format(settings_.data_dir, settings_.broker.id, random));
   TRY(listen_for_http(http_, settings_));
+  if (const auto prepared = store::overwrite_journal_in_place(settings_.data_dir); !prepared.ok()) {
+    LOG(kWarn, "the journal is still copied on write, so a full disk can stop this broker",
+        kv("why", prepared.error().text));
+  }
   ASSIGN(auto disk, store::PosixDisk::open(settings_.data_dir));
   if (!settings_.owns_process) disk->limit_idle_files(descriptor_limit() / kGuestShare);
   BrokerConfig config = settings_.broker;
@@ -221,7 +220,7 @@ Result<void> Node::Runner::open_and_serve() {
   TRY(ports.listen(config, settings_.is_kafka_optional));
   StoreId store_id = directory.identity().store;
   ASSIGN(auto opened, store::Store::open(settings_.broker.store, *disk, random, store_id));
-  ASSIGN(auto state, open_state(settings_.data_dir + "/state", clock, events_));
+  ASSIGN(auto state, StateDirectory::open(settings_.data_dir + "/state", clock, events_));
   // After a quarantine the directory is new, whatever its lock file says.
   const bool is_first = opened->boot_epoch() == BootEpoch{1};
   const auto past = is_first ? store::DataDirectory::Past::kFresh : directory.past();
@@ -239,7 +238,7 @@ Result<void> Node::Runner::open_and_serve() {
   BucketThreads objects(s3_settings_of(values_, settings_), [&ports] { ports.wake(); });
   SourceThreads sources(values_.has("link.sources.dir") ? values_.text("link.sources.dir") : "",
                         [&ports] { ports.wake(); });
-  ASSIGN(auto shard, Shard::open(config, store_id, clock, random, *opened, *state,
+  ASSIGN(auto shard, Shard::open(config, store_id, clock, random, *opened, state.store(),
                                  ports.transport(), events_, ports.kafka_port(tokens_),
                                  &ports.worker(), ports.job_pool(), &objects, &sources));
   ports.attach(*shard);
@@ -252,10 +251,12 @@ Result<void> Node::Runner::open_and_serve() {
   }
   host_.on_open();
   http_.gateway().attach();
-  auto served = serve(*shard, ports, *disk, directory, clock);
+  auto served = serve(*shard, ports, *disk, directory, state, clock);
   http_.gateway().detach();
   if (!served.ok()) return served;
-  if (auto kept = state->flush(); !kept.ok()) {
+  if (const auto recorded = opened->record_end(); !recorded.ok())
+    LOG(kWarn, "cannot record the end of the journal", kv("why", recorded.error().text));
+  if (auto kept = state.store().flush(); !kept.ok()) {
     LOG(kWarn, "cannot flush state/: the next startup will take longer",
         kv("why", kept.error().text));
   }
@@ -305,6 +306,7 @@ Result<void> Node::run(NodeHost& host) {
   Runner runner(*this, host);
   for (;;) {
     auto served = runner.open_and_serve();
+    if (served.ok() && runner.is_reopening()) continue;
     if (served.ok() || !may_quarantine(config(), served.error()) ||
         !runner.quarantine(served.error()))
       return served;

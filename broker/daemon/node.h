@@ -17,7 +17,7 @@ class NodeHost {
   virtual int control_fd() const = 0;
   /// An error ends the node at once, without an orderly stop.
   virtual Result<void> on_control(Shard& shard) = 0;
-  /// The ports and the store are open. A quarantine of the data directory opens them again.
+  /// The ports and the store are open. It can be called again, as after a quarantine.
   virtual void on_open() {}
   virtual void on_state(const std::string& /*state*/) {}
   virtual void on_turn(const Shard& /*shard*/) {}

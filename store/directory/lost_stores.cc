@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "store/directory/small_files.h"
+#include "store/format/segment_format.h"
 
 namespace strandlog::store {
 namespace {
@@ -19,6 +20,30 @@ constexpr std::chrono::milliseconds kPause{10};
 
 Error cannot(const std::string& what, const std::error_code& why) {
   return {Code::kIo, what + ": " + why.message()};
+}
+
+Result<void> remove_slowly(const fs::path& root, const std::stop_token& stop) {
+  std::vector<fs::path> files;
+  std::error_code failed;
+  if (!fs::is_directory(fs::symlink_status(root, failed))) {  // it was moved, and a link left
+    return Error{Code::kNotFound, root.string() + " is not a directory"};
+  }
+  for (fs::recursive_directory_iterator next(root, failed), end; next != end;
+       next.increment(failed)) {
+    std::error_code unknown;  // then it is not deleted as a file
+    const bool is_directory = fs::is_directory(next->symlink_status(unknown));
+    if (!unknown && !is_directory && next->path() != root / kIdentity)
+      files.push_back(next->path());
+  }
+  if (failed) return cannot("read " + root.string(), failed);
+  for (const fs::path& file : files) {
+    if (stop.stop_requested()) return {};
+    fs::remove(file, failed);
+    if (failed) return cannot("delete " + file.string(), failed);
+    std::this_thread::sleep_for(kPause);
+  }
+  fs::remove_all(root, failed);
+  return failed ? cannot("delete " + root.string(), failed) : Result<void>();
 }
 
 }  // namespace
@@ -50,28 +75,14 @@ std::vector<Identity> LostStores::all() const {
 }
 
 Result<void> LostStores::remove(const StoreId& store, const std::stop_token& stop) const {
-  const fs::path root = fs::path(path_) / store.text();
-  std::vector<fs::path> files;
-  std::error_code failed;
-  if (!fs::is_directory(fs::symlink_status(root, failed))) {  // it was moved, and a link left
-    return Error{Code::kNotFound, root.string() + " is not a directory"};
-  }
-  for (fs::recursive_directory_iterator next(root, failed), end; next != end;
-       next.increment(failed)) {
-    std::error_code unknown;  // then it is not deleted as a file
-    const bool is_directory = fs::is_directory(next->symlink_status(unknown));
-    if (!unknown && !is_directory && next->path() != root / kIdentity)
-      files.push_back(next->path());
-  }
-  if (failed) return cannot("read " + root.string(), failed);
-  for (const fs::path& file : files) {
-    if (stop.stop_requested()) return {};
-    fs::remove(file, failed);
-    if (failed) return cannot("delete " + file.string(), failed);
-    std::this_thread::sleep_for(kPause);
-  }
-  fs::remove_all(root, failed);
-  return failed ? cannot("delete " + root.string(), failed) : Result<void>();
+  return remove_slowly(fs::path(path_) / store.text(), stop);
+}
+
+Result<void> LostStores::remove_segments(const StoreId& store, const std::vector<Uid>& replicas,
+                                         const std::stop_token& stop) const {
+  for (const Uid uid : replicas)
+    TRY(remove_slowly(fs::path(path_) / store.text() / segment_directory(uid), stop));
+  return {};
 }
 
 }  // namespace strandlog::store

@@ -22,6 +22,9 @@ class LostStores {
   /// Deletes it, with a pause behind each file: others need the disk. Asked to stop, or after an
   /// error, the rest stays and is named by all().
   Result<void> remove(const StoreId& store, const std::stop_token& stop) const;
+  /// The same for the segments of some of its replicas.
+  Result<void> remove_segments(const StoreId& store, const std::vector<Uid>& replicas,
+                               const std::stop_token& stop) const;
 
  private:
   std::string path_;
