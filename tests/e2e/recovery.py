@@ -403,7 +403,7 @@ def test_survivor_has_not_saved_its_catalog():
 
 
 def test_only_copy_is_wiped():
-    """Nothing is left to continue from, so the partition starts again empty, behind a gap."""
+    """Nothing is left to go on from: the operator hears so at once."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "1")
         broker = c.wait_for("a leader", lambda: k.leader("t"))
@@ -412,9 +412,9 @@ def test_only_copy_is_wiped():
         k.dev("start", broker)
         c.wait_for("the plan says that no copy is left", lambda: b'"no_copy"' in k.on_cluster(
             "restore", "plan", "-o", "json", code=None).stdout)
-        told = k.on_cluster("restore", "force", "--yes")
-        c.require(b"no replica is left" in told.stdout and b"recovered" in told.stdout, f"{told}")
-        k.on_cluster("cat", "t", code=7)
+        told = k.on_cluster("restore", "force", "--yes", code=7)
+        c.require(b"no replica is left" in told.stderr and b"recovered" not in told.stdout, f"{told}")
+        k.on_cluster("topic", "delete", "t")
         c.wait_for("well again", lambda: k.on_cluster("health", code=None).returncode == 0)
 
 

@@ -26,7 +26,7 @@ std::string what_to_do(const std::string& state) {
       {"broker_silent", "start its brokers, with their data or with an empty data directory"},
       {"damaged", "corrupt on a running broker: see docs/runbooks/recovery.md"},
       {"catalog_first", "the catalog must be recovered first"},
-      {"no_copy", "no replica is left: start its original disk, or force it to start again empty"}};
+      {"no_copy", "no replica is left: start its original disk, or see docs/runbooks/recovery.md"}};
   const auto found = kWords.find(state);
   return found == kWords.end() ? state : found->second;
 }
@@ -196,20 +196,11 @@ bool has_no_copy(const client::StrandedPartition& partition) {
   return partition.state == "no_copy";
 }
 
-/// Gives the partition an empty replica on one of its brokers. The recovery can follow once that
-/// is made.
-void add_empty_replica(client::Admin& admin, const client::StrandedPartition& partition) {
-  for (const int32_t broker : partition.lost) {
-    if (admin.move_replica(partition.topic, partition.partition, broker, broker).ok()) return;
-  }
-}
-
 /// Gives up for whatever is ready; done when nothing is left that has a copy. Some are ready only
 /// when others are done: the catalog has to hear of new disks before it can tell what was on the
 /// old ones.
 Result<Step> go_on(const Invocation& invocation, client::Admin& admin, ArchivedRecords& archive,
-                   const std::set<std::string>& to_empty, Stranded& stranded,
-                   Recovered& recovered) {
+                   Stranded& stranded, Recovered& recovered) {
   ASSIGN(stranded, list_stranded(invocation, admin));
   const bool has_controller =
       std::ranges::count(stranded, "__catalog", &client::StrandedPartition::topic) == 0;
@@ -232,13 +223,10 @@ Result<Step> go_on(const Invocation& invocation, client::Admin& admin, ArchivedR
     if (partition.state == "ready" || has_no_copy(partition)) {
       ASSIGN(archived, archive.take(partition));
     }
-    const bool starts_empty = has_no_copy(partition) && !archived.has_records &&
-                              to_empty.contains(stranded_name(partition));
-    is_done &= has_no_copy(partition) && !archived.has_records && !starts_empty;
-    if (starts_empty && archived.waiting.empty()) add_empty_replica(admin, partition);
+    is_done &= has_no_copy(partition) && !archived.has_records;
     if (!archived.waiting.empty()) {
       state = archived.waiting;
-    } else if (partition.state == "ready" || archived.has_records || starts_empty) {
+    } else if (partition.state == "ready" || archived.has_records) {
       state = what_to_do("ready");
       const auto done = lift(admin.write_off(partition.topic, partition.partition, archive.use()));
       if (!done.ok() && done.error().code != Code::kConflict) return done.error();
@@ -297,12 +285,8 @@ Result<Exit> force(Invocation& invocation) {
   Stranded left;
   if (act) {
     Recovered recovered;
-    std::set<std::string> to_empty;  // only what the plan has shown without a replica
-    for (const auto& partition : *stranded) {
-      if (has_no_copy(partition)) to_empty.insert(stranded_name(partition));
-    }
     TRY(wait_until_done(
-        invocation, [&] { return go_on(invocation, admin, archive, to_empty, left, recovered); },
+        invocation, [&] { return go_on(invocation, admin, archive, left, recovered); },
         "run this command again"));
     archive.request_restore_point();
     abort_orphans(admin, recovered);
@@ -374,8 +358,8 @@ std::vector<Command> loss_commands() {
            asking({{Exit::kDone, "every affected partition has a leader"},
                    {Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing was discarded"},
                    {Exit::kPartial,
-                    "a partition that the plan did not show has no replica left, or a config was "
-                    "refused; the others have a leader"}}),
+                    "some partitions have no replica left, or a config was refused; the others "
+                    "have a leader"}}),
        .handler = force},
   };
 }
