@@ -9,6 +9,7 @@ import struct
 import subprocess
 
 import apart
+import cases
 import cluster as c
 import pytest
 import volume
@@ -253,3 +254,7 @@ def test_the_journal_overwrites_in_place_on_btrfs():
             k.stop()
         finally:
             subprocess.run(["umount", "--lazy", k.data(1)], check=True)
+
+
+if __name__ == "__main__":
+    cases.main(__file__)
