@@ -419,7 +419,7 @@ class Store {
   /// Paths of journal files that somebody else has removed or cut short since the last call. If
   /// they held rounds, a base image is made whatever else waits. Reads the directory.
   virtual std::vector<std::string> find_deleted_journal_files() = 0;
-  /// That image is not durable yet: a start would not trust this store.
+  /// That image and its fallback are not durable yet: a start may not trust this store.
   virtual bool lacks_journal() const = 0;
   /// poll() has work to do now, without a completion of the disk.
   virtual bool is_ready() const = 0;

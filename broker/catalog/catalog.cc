@@ -328,6 +328,7 @@ void Catalog::apply_one(const wire::catalog::MoveReplica& command) {
   }
   if (!goes) return;
   partition->move = {command.to, command.from};
+  partition->written_off.erase(CatalogPartition::kMissingEntries);  // that replica may be lost now
   if (comes) next_uid_ = command.to.uid.plus(1);
   const bool is_rebuild = partition->on(command.to.broker) != nullptr;
   const bool is_manual = command.held_until_ms != 0;

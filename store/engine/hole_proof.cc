@@ -20,6 +20,7 @@ void HoleProof::on_head(const RoundHead& head) {
   const auto digest = JournalDigest::in(head.items);
   has_seen_digest_ |= digest.has_value();
   if (std::exchange(follows_hole_, false)) check_first_digest(digest);
+  if (digest) last_note_ = std::max(last_note_, digest->last_note);
   for (const Item& item : head.items) {
     if (item.kind == ItemKind::kNote) last_note_ = head.fixed.number;
     if (const auto summary = ReplicaSummary::in(item)) summaries_.set(item.uid, *summary);
@@ -61,7 +62,7 @@ void HoleProof::restore(Uid uid, const ReplicaSummary& summary) {
   state.term = summary.term;
   state.vote = summary.vote;
   if (state.end() < summary.end) {
-    state.had = summary.end;
+    state.had = std::max(state.had, summary.end);
     log.beyond = summary.end.last;
   } else if (state.end() != summary.end) {
     table_.set_fault(uid, "journal: a truncation of its log is lost");

@@ -68,7 +68,8 @@ class Recovery {
   std::optional<ScannedRound> cut_at_;  ///< and where it is
   std::vector<Image> images_;           ///< newest first
   std::vector<RepeatedItem> last_items_;
-  std::optional<RoundHead> lost_end_;  ///< the end record, if the journal stops before it
+  std::optional<RoundHead> lost_end_;     ///< the end record, if the journal stops before it
+  std::optional<RoundHead> current_end_;  ///< the same, if the journal ends with it
   bool is_salvage_ = false;
   bool has_digest_ = false;
   Recovered recovered_;
@@ -136,7 +137,10 @@ void Recovery::find_lost_end() {
   const bool reaches_it =
       !chain.empty() && (chain.back().number > end->fixed.number ||
                          (chain.back().number == end->fixed.number && chain.back().found));
-  if (reaches_it) return;
+  if (reaches_it) {
+    if (chain.back().number == end->fixed.number) current_end_ = std::move(end);
+    return;
+  }
   scan_.highest = std::max(scan_.highest, end->fixed.number.plus(2));
   recovered_.highest_epoch = end->fixed.boot_epoch;
   lost_end_ = std::move(end);
@@ -296,6 +300,7 @@ Result<void> Recovery::redo_link(size_t link, HoleProof& proof) {
     return redo_.apply_lost(at.number, last_items_);
   }
   mark<"store: the journal has a hole">();
+  recovered_.has_hole = true;
   proof.on_hole(at.number);
   redo_.begin_hole();
   return {};
@@ -320,6 +325,9 @@ Result<void> Recovery::redo_from(RoundNumber shown) {
     proof.on_hole(lost_end_->fixed.number);
     redo_.begin_hole();
     proof.on_head(*lost_end_);
+    recovered_.has_hole = true;
+  } else if (current_end_ && proof.is_open()) {
+    proof.on_head(*current_end_);
   }
   if (const auto why = proof.failure(); why && !is_salvage_) return untrusted(*why);
   recovered_.has_summaries = proof.has_seen_digest();
@@ -359,7 +367,6 @@ Result<void> Recovery::hand_over() {
   if (!chain.empty()) last.number = chain.back().number;
   if (chain.size() > 1) last.previous = chain[chain.size() - 2].number;
   last.items = std::move(last_items_);
-  recovered_.has_lost_end = lost_end_.has_value();
   recovered_.last_durable = lost_end_ ? lost_end_->fixed.number : last.number;
   // The boot commit follows two numbers that were never written, so every later start sees a hole.
   if (lost_end_) last = {lost_end_->fixed.number.plus(2), lost_end_->fixed.number.plus(1), {}};

@@ -21,9 +21,9 @@ struct Recovered {
   LastRound last;
   /// The last group commit that was durable. It lies beyond the journal if that has lost its end.
   RoundNumber last_durable;
-  bool has_lost_end = false;
+  bool has_hole = false;       ///< so the boot commit must describe every replica
   bool has_summaries = false;  ///< so every later group commit must have them too
-  RoundNumber last_note;       ///< the last group commit with a note, if redo has seen one
+  RoundNumber last_note;       ///< the last group commit with a note
 };
 
 /// Judges the last round of what was found in a journal, restores `table` and points `journal`

@@ -402,7 +402,9 @@ void Redo::apply_trim(ReplicaLog& log, const Item& item, ByteView payload) {
                                    " does not match that entry in the log");
     return;
   }
-  const bool may_differ = before_hole_.contains(item.uid) && log.term_at(item.first) != item.term;
+  const bool may_differ = (before_hole_.contains(item.uid) || log.beyond) &&
+                          item.first >= log.state().start.index &&
+                          log.term_at(item.first) != item.term;
   if (may_differ || (log.beyond && item.first > log.state().last)) {
     // The leader would send what comes behind it, without configurations and producers before.
     return table_.set_fault(item.uid, "journal: entries " +

@@ -159,7 +159,7 @@ Result<RoundWrite> ShardStore::place_boot_round(Recovered recovered) {
   sealed_ = content.items.empty();
   const auto complete = [&] {
     add_boot(content, boot, boots);
-    if (recovered.has_lost_end) {
+    if (recovered.has_hole) {
       summaries_.describe_all(content.items, journal_.next_number(), older_image_);
     } else if (wants_summaries_) {
       summaries_.describe(content.items, journal_.next_number(), older_image_);

@@ -239,7 +239,9 @@ bool ShardStore::images_are_wanted() const {
   // Those of a busy store come by themselves; only where space is short there is a hurry.
   bool may_wait =
       !sealed_ && !space_is_short() && reaper_.dropped_bytes() < kDroppedWorthACheckpoint;
-  if (!may_wait && reaper_.waits_for_checkpoint(older_image_)) return true;
+  if (!may_wait && reaper_.waits_for_checkpoint(older_image_) &&
+      (newest_image_ >= damaged_until_ || space_is_short() || !has_remnants()))
+    return true;
   if (lacks_journal()) return true;
   const bool is_suspect = suspect_until_ > older_image_ && !space_is_short();
   if (damaged_until_ <= older_image_ && !is_suspect) return false;

@@ -128,6 +128,55 @@ TEST_F(StoreHoles, AreRefusedUntilEveryChangedReplicaIsNamedAgain) {
   for (const auto& [uid, state] : opened.store->replicas()) EXPECT_EQ(state.vote, Uid{9});
 }
 
+TEST_F(StoreHoles, AreClosedByTheEndRecordAlsoForLaterStarts) {
+  constexpr uint64_t kReplicas = 100;
+  start(kReplicas);
+  for (uint64_t uid = 1; uid <= kReplicas; ++uid) tested_.hard_state(uid, Term{1}, Uid{9});
+  const uint64_t first = commit();
+  const uint64_t last = append(1, Term{1});
+  append(1, Term{1});
+  ASSERT_TRUE(tested_.store().record_end().ok());
+
+  FakeDisk damaged = without(first, last);
+
+  for (int start = 0; start < 3; ++start) {
+    const Rotten opened(damaged, "", {});
+    ASSERT_FALSE(opened.error) << start;
+    EXPECT_EQ(opened.store->replicas().at(Uid{kReplicas / 2}).vote, Uid{9});
+    damaged = opened.disk;
+  }
+}
+
+TEST_F(StoreHoles, KeepTheirRemnantsWhileAnotherLogIsTrimmed) {
+  start(2);
+  for (int i = 0; i < 8; ++i) {
+    tested_.append(2, Term{}, 20'000);
+    commit();
+  }
+  const uint64_t first = append(1);
+  const uint64_t last = append(1);
+  append(1);
+  FakeDisk damaged = without(first, last);
+  StoreOptions small = options();
+  small.segment_bytes = 16U << 10;
+  small.tail_cache_bytes = 32U << 10;
+  ModelledStore reopened(damaged, small);
+  reopened.model = tested_.model;
+  ASSERT_TRUE(reopened.open(6).ok());
+  reopened.submit();
+  for (int i = 0; i < 500; ++i) reopened.poll();
+
+  const LogPoint point = reopened.store().pieces(Uid{2}).front().end;
+  reopened.store().trim(Uid{2}, {point.index, point.term, point.next_offset, point.chain});
+  reopened.submit();
+  for (int i = 0; i < 5000; ++i) reopened.poll();
+
+  EXPECT_GT(reopened.store().figures().dropped_bytes, 0U);
+  reopened.close();
+  ASSERT_TRUE(reopened.open(7).ok());
+  EXPECT_FALSE(reopened.store().remnant(Uid{1}, Index{1}, 1).empty());
+}
+
 TEST_F(StoreHoles, AreRefusedIfTheyHideANote) {
   start(1);
   tested_.note("note0", "fenced");
