@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <ranges>
 #include <utility>
 
 #include "base/log.h"
@@ -81,15 +80,17 @@ void LostSpace::look_at_replicas(Shard& shard, const StoreId& store,
   const auto is_spare = [&](const Segments& one) { return !unled.contains(one.group); };
   uint64_t reclaimable = 0;
   std::vector<Uid> spare;
-  for (const Segments& one : all | std::views::filter(is_spare)) {
+  for (const Segments& one : all) {
+    if (!is_spare(one)) continue;
     reclaimable += one.bytes;
     spare.push_back(one.uid);
   }
   shard.set_counter(counter_name("disk_reclaimable_bytes"), reclaimable);
   if (spare.empty() || !shard.is_full()) return read_.clear();
   if (!are_remaining_replicas_read(shard, unled)) return;
-  for (const Segments& one : all | std::views::filter(is_spare))
-    shard.forget_quarantined(one.group);
+  for (const Segments& one : all) {
+    if (is_spare(one)) shard.forget_quarantined(one.group);
+  }
   std::erase_if(all, is_spare);
   bytes_[store] -= std::min(bytes_[store], reclaimable);
   remove(store, std::move(spare), "the disk is full");

@@ -167,7 +167,7 @@ bool PeerHealth::is_truncated(const wire::CatalogReplica& replica) const {
   }
   const auto told = lacking_elsewhere_.find(replica.broker);
   return told != lacking_elsewhere_.end() && is_reachable(replica.broker) &&
-         std::ranges::contains(told->second, replica.uid, &wire::DamagedEntries::uid);
+         std::ranges::count(told->second, replica.uid, &wire::DamagedEntries::uid) > 0;
 }
 
 bool PeerHealth::is_damaged(const wire::CatalogReplica& replica) const {

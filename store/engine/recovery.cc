@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <ranges>
 
 #include "base/log.h"
 #include "base/mark.h"
@@ -148,7 +147,8 @@ void Recovery::find_lost_end() {
 
 Result<std::optional<JournalDigest>> Recovery::newest_digest() {
   if (lost_end_) return JournalDigest::in(lost_end_->items);
-  for (const ChainLink& link : scan_.chain | std::views::reverse) {
+  for (size_t i = scan_.chain.size(); i-- > 0;) {
+    const ChainLink& link = scan_.chain[i];
     if (!link.found) continue;
     const auto loaded = load(*link.found);
     if (loaded.ok()) return JournalDigest::in(loaded->head.items);

@@ -54,7 +54,7 @@ bool ShardStore::begin_rewrite(Uid uid, const RewriteStep& step) {
   ReplicaLog* log = table_.find(uid);
   const std::vector<SegmentRange> all =
       log != nullptr && log->in_service() ? filer_.ranges(*log) : std::vector<SegmentRange>();
-  if (all.empty() || all.front().first > log->state().start.index ||
+  if (log == nullptr || all.empty() || all.front().first > log->state().start.index ||
       !step.is_needed(log->state(), all.front().base_offset)) {
     erasure_.failed.erase(uid);
     return true;

@@ -13,7 +13,7 @@ bool names_last_entry(ItemKind kind) {
 }
 
 bool has_note(const std::vector<Item>& items) {
-  return std::ranges::contains(items, ItemKind::kNote, &Item::kind);
+  return std::ranges::count(items, ItemKind::kNote, &Item::kind) > 0;
 }
 
 uint64_t hash_of(Uid uid, const ReplicaSummary& summary) {
@@ -89,7 +89,7 @@ void SummaryWriter::describe(std::vector<Item>& items, RoundNumber number,
   for (size_t i = 0; i < std::min(kInTurn, all.size()); ++i, ++next) {
     if (next == all.end()) next = all.begin();
     uids.push_back(last_in_turn_ = next->first);
-    if (next->second.life == Life::kDead && !std::ranges::contains(recent_, next->first))
+    if (next->second.life == Life::kDead && std::ranges::count(recent_, next->first) == 0)
       dead.push_back(next->first);
   }
   describe(items, std::move(uids), number, older_image);
@@ -118,7 +118,7 @@ void SummaryWriter::describe(std::vector<Item>& items, std::vector<Uid> uids, Ro
   }
   std::ranges::sort(described);
   std::ranges::sort(uids);
-  uids.erase(std::ranges::unique(uids).begin(), uids.end());
+  uids.erase(std::unique(uids.begin(), uids.end()), uids.end());
   for (const Uid uid : uids) {
     if (std::ranges::binary_search(described, uid)) continue;
     if (const auto found = all.find(uid); found != all.end())

@@ -52,7 +52,8 @@ def test_a_tiny_retention_needs_a_unit(k, tmp_path):
         assert "has no unit, and would delete" in text(k, *words, code=2)
     web.post(k, 1, "topics/typed/settings", {"settings": {"retention.ms": 7}}, status=400)
     lines = {f"retention.ms = {value}": 0 for value in ("168h", "168ms", "0", "-1", "1000")}
-    lines |= {"retention.ms = 168": 2, "disk.budget = 100": 2, "disk.budget = 100GiB": 0, "disk.budget = 0": 0}
+    lines |= {"retention.ms = 168": 2, "disk.budget = 100": 2}
+    lines |= {"disk.budget = 100GiB": 0, "disk.budget = 0": 0}
     for line, code in lines.items():
         config.write_text(f"broker.id = 1\ndata.dir = {tmp_path}/data\n{line}\n")
         done = subprocess.run(

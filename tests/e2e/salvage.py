@@ -176,7 +176,9 @@ def test_verify_checks_the_older_checkpoint_and_both_file_headers():
 
 
 def fill_disk(path):
-    subprocess.run(["dd", "if=/dev/zero", f"of={path}", "bs=4k", "conv=fsync"], capture_output=True, check=False)
+    subprocess.run(
+        ["dd", "if=/dev/zero", f"of={path}", "bs=4k", "conv=fsync"], capture_output=True, check=False
+    )
 
 
 @pytest.mark.needs("mounts")
@@ -190,7 +192,9 @@ def test_a_broker_that_started_on_a_full_disk_moves_its_tables_back():
             k.stop()
             fill_disk(filler := os.path.join(k.data(1), "filler"))
             k.start(1, *settings)
-            c.wait_for("health names it", lambda: b"tables in memory" in k.on_cluster("health", code=None).stdout)
+            c.wait_for(
+                "health names it", lambda: b"tables in memory" in k.on_cluster("health", code=None).stdout
+            )
             os.remove(filler)
             k.wait_healthy()
             assert k.lines("t") == RECORDS

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <ranges>
 
 #include "store/journal/journal_scan.h"
 #include "tests/sim/story.h"
@@ -155,7 +154,7 @@ bool ends_with_a_seal(FakeDisk image, const StoreId& id) {
   std::optional<store::Pages> memory;
   const auto round = store::read_round(image, *scan, last, memory);
   const auto head = store::decode_round_head(*round, *scan->files[last.file].header);
-  return std::ranges::all_of(head->items | std::views::drop(1), store::is_description,
+  return std::ranges::all_of(head->items.begin() + 1, head->items.end(), store::is_description,
                              &store::Item::kind) &&
          head->items[0].kind == store::ItemKind::kSeal;
 }

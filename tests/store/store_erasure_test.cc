@@ -68,7 +68,7 @@ class StoreErasure : public testing::Test {
   bool is_on_disk(const std::vector<uint8_t>& entry) const {
     return std::ranges::any_of(disk_.files(), [&](const std::string& path) {
       const std::vector<uint8_t> bytes = disk_.bytes_of(path);
-      return !std::ranges::search(bytes, entry).empty();
+      return std::search(bytes.begin(), bytes.end(), entry.begin(), entry.end()) != bytes.end();
     });
   }
   void expect_whole_after_a_power_cut(uint64_t seed) {
@@ -132,8 +132,9 @@ TEST_F(StoreErasure, KeepsASegmentWithACorruptEntryUntilItIsRepaired) {
   poll(100);
   const std::string path = segment_file_path(Uid{1}, {Index{1}, Term{1}});
   const std::vector<uint8_t> bytes = disk_.bytes_of(path);
-  const auto found = std::ranges::search(bytes, tested_->model.replicas.at(Uid{1}).entries.at(20));
-  const auto position = static_cast<uint64_t>(found.begin() - bytes.begin()) + 500;
+  const std::vector<uint8_t>& kept = tested_->model.replicas.at(Uid{1}).entries.at(20);
+  const auto found = std::search(bytes.begin(), bytes.end(), kept.begin(), kept.end());
+  const auto position = static_cast<uint64_t>(found - bytes.begin()) + 500;
   const auto entry = trim(10);
   disk_.flip(path, position);
   erase();
