@@ -8,6 +8,8 @@ namespace strandlog::broker {
 namespace {
 constexpr int64_t kMeasureLoadMs = 2000;
 constexpr uint64_t kIdleBytes = 256u << 10;  // in that time
+// A long step delays the group commit that meets it, so it is only for a few small ones.
+constexpr uint64_t kSilentBytes = 32U << 10;
 // Deletions that follow each other share one erasure.
 constexpr int64_t kIdleDelayMs = 15'000, kBusyDelayMs = int64_t{6} * 3'600'000;
 // Nobody knows how long the previous process has waited.
@@ -15,14 +17,16 @@ constexpr int64_t kFirstBusyDelayMs = 300'000;
 constexpr int64_t kRetryRewriteMs = 3'600'000;
 constexpr int64_t kErasureOverdueMs = int64_t{24} * 3'600'000 - kBusyDelayMs;
 // In one tick. The first takes a journal of the default size in 13 seconds.
-constexpr uint64_t kIdleStepBytes = 1u << 20, kBusyStepBytes = 128u << 10;
+constexpr uint64_t kLongStepBytes = 1u << 20, kShortStepBytes = 128u << 10;
 }  // namespace
 
 void Eraser::measure_load() {
   next_measure_ = turn_.now.plus_ms(kMeasureLoadMs);
   const store::Store::Figures figures = store_.figures();
   const uint64_t bytes = figures.round_bytes + figures.direct_bytes;
-  is_idle_ = bytes - std::exchange(written_bytes_, bytes) < kIdleBytes;
+  const uint64_t recent = bytes - std::exchange(written_bytes_, bytes);
+  is_idle_ = recent < kIdleBytes;
+  step_bytes_ = recent < kSilentBytes ? kLongStepBytes : kShortStepBytes;
 }
 
 bool Eraser::is_running(Job& job, bool is_due) const {
@@ -38,8 +42,7 @@ bool Eraser::is_running(Job& job, bool is_due) const {
 void Eraser::tick() {
   if (turn_.now >= next_measure_) measure_load();
   const store::Store::Unerased unerased = store_.unerased();
-  if (is_running(journal_, unerased.in_journal) &&
-      !store_.erase_journal(is_idle_ ? kIdleStepBytes : kBusyStepBytes))
+  if (is_running(journal_, unerased.in_journal) && !store_.erase_journal(step_bytes_))
     journal_.running_since.reset();
   if (catalog_.feature_level() >= kLevelRewrittenSegments) rewrite_segments(unerased);
   for (const auto& since : {journal_.running_since, segments_.running_since, failing_since_}) {
@@ -60,8 +63,7 @@ void Eraser::rewrite_segments(const store::Store::Unerased& unerased) {
     return log.prefix != nullptr ||
            (replica != replicas_.all().end() && replica->second.deleted_below > from);
   };
-  if (store_.rewrite_segments({is_idle_ ? kIdleStepBytes : kBusyStepBytes, is_needed, retries}))
-    return;
+  if (store_.rewrite_segments({step_bytes_, is_needed, retries})) return;
   segments_.running_since.reset();
   if (retries) next_retry_ = turn_.now.plus_ms(kRetryRewriteMs);
 }

@@ -49,6 +49,7 @@ class Eraser {
   Time next_measure_;
   uint64_t written_bytes_ = 0;  ///< at the last measure
   bool is_idle_ = false;
+  uint64_t step_bytes_ = 0;
 };
 
 }  // namespace strandlog::broker

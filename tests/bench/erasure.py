@@ -13,7 +13,7 @@ import confluent_kafka
 
 BLOCK_SECONDS = 1
 BEGINS_AFTER_SECONDS = 10  # at the earliest
-ERASING_BYTES = 4 << 20  # in one block
+ERASING_BYTES = 1 << 20  # in one block; the producer alone causes a tenth of that
 
 
 def written_bytes(k):
@@ -50,7 +50,7 @@ def summary(latencies):
 def main():
     parser = argparse.ArgumentParser(prog="tools/bench --erasure", description=__doc__)
     parser.add_argument("--erasure", action="store_true", help=argparse.SUPPRESS)
-    parser.add_argument("--rounds", type=int, default=5, help="default 5")
+    parser.add_argument("--rounds", type=int, default=4, help="default 4")
     parser.add_argument("--mebibytes", type=int, default=240, help="written before each trim; default 240")
     asked = parser.parse_args()
     quiet, erasing, erased = [], [], 0
@@ -67,10 +67,11 @@ def main():
             before = k.partitions("old")[0]["end"] - 3500
             k.on_cluster("topic", "trim", "old", "--before", str(before), "--yes")
             quiet += [one for _, block in sample(k, producer, BEGINS_AFTER_SECONDS) for one in block]
-            for size, block in sample(k, producer, 35):
-                erasing += block if size >= ERASING_BYTES else []
+            for size, block in sample(k, producer, 40):
+                (erasing if size >= ERASING_BYTES else quiet).extend(block)
                 erased += size if size >= ERASING_BYTES else 0
-            quiet += [one for _, block in sample(k, producer, 5) for one in block]
+            # Without a producer, the rest goes faster, and ends before the next round.
+            time.sleep(20)
     for name, latencies in (("quiet", quiet), ("erasing", erasing)):
         print(
             "{}: {} records, median {:.2f} ms, p99 {:.2f} ms".format(
