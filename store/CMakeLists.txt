@@ -16,8 +16,10 @@ strandlog_library(store
     engine/file_reaper.cc
     engine/hole_proof.cc
     engine/inspect.cc
+    engine/progress_recorder.cc
     engine/recovery.cc
     engine/redo.cc
+    engine/remnants.cc
     engine/segment_rewriter.cc
     engine/shard_store.cc
     engine/store_background.cc
@@ -25,6 +27,7 @@ strandlog_library(store
     engine/store_erasure.cc
     engine/store_reading.cc
     engine/store_rounds.cc
+    engine/store_salvage.cc
     engine/store_settled.cc
     engine/store_trim.cc
     engine/tail_plan.cc
@@ -35,8 +38,10 @@ strandlog_library(store
     journal/journal.cc
     journal/journal_erasure.cc
     journal/journal_scan.cc
+    journal/metadata_copy.cc
     journal/replica_summaries.cc
     journal/round_draft.cc
+    journal/side_file.cc
     memory/base_image.cc
     memory/replica_log.cc
     memory/replica_table.cc
@@ -52,6 +57,7 @@ strandlog_library(store
     segment/segment_index.cc
     segment/segment_mend.cc
     segment/segment_reads.cc
+    segment/segment_rescue.cc
     segment/segment_summary.cc
     segment/segment_walk.cc
     segment/segment_writer.cc

@@ -135,6 +135,9 @@ struct KeptConfiguration {
   Bytes value;
 };
 
+/// As the index in ReplicaState::had: nobody knows how far the log had reached (ADR 73).
+constexpr Index kUnknownEnd{uint64_t{1} << 61};
+
 /// A log cannot begin where the configuration in force is forgotten, and retention waits. Each
 /// newcomer makes three: those of ten are known, of what the log still holds.
 constexpr size_t kKeptConfigurations = 32;
@@ -389,7 +392,11 @@ class Store {
   /// for it: a start takes damage to the very last round for a torn write. Only when not dirty and
   /// not writing.
   virtual void seal() = 0;
-  /// For a clean stop: records the journal's end outside it, so that a start notices its loss. It
+  /// Records the journal's end outside it, so that a start notices its loss, and updates the
+  /// metadata copy. Call it about once a second. It writes in the background, and only if something
+  /// has changed. It does nothing before enable_summaries().
+  virtual void record_progress() = 0;
+  /// The same for a clean stop, after which nothing is promised any more. It
   /// does nothing while a round is being written, or before enable_summaries(). Blocks.
   virtual Result<void> record_end() = 0;
   /// Makes all that the journal holds now needless, by two base images from memory: only a start
@@ -443,6 +450,16 @@ class Store {
   /// entries in a row. They begin with `first`, or the next one that is whole; empty without any.
   /// Stops before exceeding `max_bytes`, but never before the first entry.
   virtual Bytes remnant(Uid uid, Index first, uint64_t max_bytes) const = 0;
+  /// The ranges of entries that such a log has lost and that are no remnants, at most `most`.
+  virtual std::vector<DamagedEntries> missing_entries(Uid uid, size_t most) const = 0;
+  /// Keeps the entries of another replica that fit into those ranges as remnants, in memory.
+  /// Returns whether there were any.
+  virtual bool add_remnants(Uid uid, ByteView run) = 0;
+  /// The newest log start beyond the log's end that a remnant asks for, if all entries between it
+  /// and that trim entry are remnants too.
+  virtual std::optional<LogStart> start_among_remnants(Uid uid) const = 0;
+  /// What this start has found corrupt in the journal, as a phrase. Empty if nothing.
+  virtual const std::string& journal_damage() const = 0;
   /// The term of an entry between log start and last; none outside.
   virtual std::optional<Term> term_at(Uid uid, Index index) const = 0;
   /// Whether that entry of the log is read without the disk.
@@ -471,6 +488,7 @@ class Store {
     uint64_t direct_bytes = 0;  ///< of entries that were written once
     uint64_t direct_threshold = 0;
     uint64_t room_bytes = 0;     ///< that appends can take before `disk_full`
+    uint64_t is_end_unrecorded = 0;  ///< 1 while the writes of record_progress() fail
     uint64_t dropped_bytes = 0;  ///< of trimmed segments that wait for two checkpoints
   };
   virtual Figures figures() const = 0;

@@ -102,8 +102,11 @@ Result<void> check_log_directories(const std::string& path) {
   for (const char* name : kLogDirectories) {
     std::string directory = path + "/" + name;
     if (!fs::exists(directory)) {
-      return Error{Code::kCorruption, directory + " is missing: restore it, or move " + path +
-                                          " away and start with an empty directory"};
+      const bool has_metadata = fs::exists(path + "/METADATA");
+      return Error{Code::kCorruption,
+                   directory + " is missing: restore it, " +
+                       (has_metadata ? "create it empty to continue with the rest, " : "") +
+                       "or move " + path + " away and start with an empty directory"};
     }
     TRY(check_owner(directory, true));
   }
@@ -277,7 +280,7 @@ Result<void> DataDirectory::move_to_lost() const {
   }
   if (::mkdir(into.c_str(), 0700) != 0 && errno != EEXIST) return failed("make directory " + into);
   TRY(replace_file(into, "identity", encode_identity(identity_)));
-  for (const char* name : {"journal", "partitions", "state", "END"}) {
+  for (const char* name : {"journal", "partitions", "state", "END", "METADATA", "REMNANTS"}) {
     std::string from = path_ + "/" + name, to = into + "/" + name;
     if (::rename(from.c_str(), to.c_str()) != 0 && errno != ENOENT) return failed("rename " + from);
   }

@@ -6,53 +6,80 @@
 #include "base/log.h"
 
 namespace strandlog::store {
+namespace {
+
+/// A forced election skips a million terms, and any other one at most a hundred.
+constexpr uint64_t kMoreTermsThanAHoleHides = 2'000'000;
+
+}  // namespace
 
 void HoleProof::on_hole(RoundNumber last) {
   LOG(kWarn, "group commits in the journal are lost", kv("last", last));
-  open_hole_ = last;
-  follows_hole_ = true;
+  is_open_ = follows_hole_ = true;
+  described_.clear();
   for (const auto& [uid, state] : table_.states) {
     if (!summaries_.all().contains(uid)) summaries_.set(uid, ReplicaSummary::of(state));
   }
 }
 
-void HoleProof::on_head(const RoundHead& head) {
+Result<void> HoleProof::on_digest(const JournalDigest& digest) {
+  has_seen_digest_ = true;
+  const bool has_lost_note = std::exchange(follows_hole_, false) &&
+                             digest.last_note > std::max(shown_, last_note_) &&
+                             digest.last_note > redo_.metadata_copy().as_of;
+  last_note_ = std::max(last_note_, digest.last_note);
+  if (!has_lost_note) return {};
+  return Error{Code::kCorruption, "group commit " + std::to_string(last_note_.value) +
+                                      " is lost, and held metadata of the whole store"};
+}
+
+Result<void> HoleProof::on_head(const RoundHead& head) {
   const auto digest = JournalDigest::in(head.items);
-  has_seen_digest_ |= digest.has_value();
-  if (std::exchange(follows_hole_, false)) check_first_digest(digest);
-  if (digest) last_note_ = std::max(last_note_, digest->last_note);
+  if (digest) TRY(on_digest(*digest));
   for (const Item& item : head.items) {
     if (item.kind == ItemKind::kNote) last_note_ = head.fixed.number;
-    if (const auto summary = ReplicaSummary::in(item)) summaries_.set(item.uid, *summary);
+    const auto summary = ReplicaSummary::in(item);
+    if (summary) summaries_.set(item.uid, *summary);
+    if (summary && is_open_) described_.insert(item.uid);
   }
-  if (!open_hole_ || !digest || digest->sum != summaries_.sum()) return;
-  open_hole_.reset();
+  if (!is_open_ || !digest || digest->sum != summaries_.sum()) return {};
+  is_open_ = false;
   for (const auto& [uid, summary] : summaries_.all()) restore(uid, summary);
   // A replica that was made and deleted within the hole must not be made again.
   if (digest->highest_dead != Uid{}) restore(digest->highest_dead, {Life::kDead, {}, {}, {}});
+  return {};
 }
 
-void HoleProof::check_first_digest(const std::optional<JournalDigest>& digest) {
-  const std::string lost = "group commits up to " +
-                           std::to_string(open_hole_.value_or(RoundNumber{}).value) + " are lost";
-  if (!digest) {
-    failure_ = lost + ", and the next one does not say what they held";
-  } else if (digest->last_note > std::max(shown_, last_note_)) {
-    failure_ = lost + ", and held metadata of the whole store";
-  } else if (digest->older_image > shown_) {
-    failure_ = lost + ", and so are both checkpoints";
+size_t HoleProof::assume_the_worst(Term highest_known) {
+  if (!is_open_) return 0;
+  for (const auto& [uid, summary] : summaries_.all()) {
+    highest_known = std::max(highest_known, summary.term);
+    if (described_.contains(uid) || summary.life == Life::kDead) restore(uid, summary);
   }
-}
-
-std::optional<std::string> HoleProof::failure() const {
-  if (!failure_.empty()) return failure_;
-  if (!open_hole_) return std::nullopt;
-  return "group commits up to " + std::to_string(open_hole_->value) +
-         " are lost, and the later ones do not name every replica that they changed";
+  for (const auto& [uid, copied] : redo_.metadata_copy().replicas) {
+    if (copied.life == Life::kDead) {
+      restore(uid, {Life::kDead, {}, {}, {}});
+    } else if (ReplicaLog* log = redo_.find_or_recreate(uid); log != nullptr && log->in_service()) {
+      log->state().life = std::max(log->state().life, copied.life);
+    }
+  }
+  for (const auto& [uid, state] : table_.states)
+    highest_known = std::max({highest_known, state.term, state.had.term});
+  size_t count = 0;
+  for (auto& [uid, log] : table_.logs) {
+    if (!log.in_service() || described_.contains(uid)) continue;
+    ReplicaState& state = log.state();
+    state.term = highest_known.plus(kMoreTermsThanAHoleHides);
+    state.vote = uid;
+    state.had = {state.term, kUnknownEnd};
+    ++count;
+  }
+  return count;
 }
 
 void HoleProof::restore(Uid uid, const ReplicaSummary& summary) {
-  if (table_.find(uid) == nullptr) table_.set_fault(uid, "journal: its creation is lost");
+  if (redo_.find_or_recreate(uid) == nullptr)
+    table_.set_fault(uid, "journal: its creation is lost");
   ReplicaLog& log = *table_.find(uid);
   ReplicaState& state = log.state();
   if (state.life == Life::kDead) return;

@@ -1,9 +1,9 @@
 // HoleProof: finds out what each replica had promised in a lost part of the journal (ADR 72).
 #pragma once
 
-#include <optional>
-#include <string>
+#include <set>
 
+#include "store/engine/redo.h"
 #include "store/journal/replica_summaries.h"
 #include "store/memory/replica_table.h"
 
@@ -14,31 +14,37 @@ namespace strandlog::store {
 class HoleProof {
  public:
   /// `shown`: the checkpoint from which redo starts.
-  HoleProof(ReplicaTable& table, RoundNumber shown) : table_(table), shown_(shown) {}
+  HoleProof(ReplicaTable& table, Redo& redo, RoundNumber shown)
+      : table_(table), redo_(redo), shown_(shown) {}
 
   /// Group commits up to `last` are lost.
   void on_hole(RoundNumber last);
-  /// Call it after the redo of each group commit whose head is intact.
-  void on_head(const RoundHead& head);
+  /// Call it after the redo of each group commit whose head is intact. kCorruption if a hole had a
+  /// note that the metadata copy lacks.
+  Result<void> on_head(const RoundHead& head);
+  /// The same for a digest that says nothing about the journal's end.
+  Result<void> on_digest(const JournalDigest& digest);
+  /// At the end of the journal. Unless a summary follows the last hole, a replica may have promised
+  /// anything. It gets a term beyond all that the hole can hide, and an unknown end (ADR 73).
+  /// Returns the number of those replicas.
+  size_t assume_the_worst(Term highest_known);
 
-  bool is_open() const { return open_hole_.has_value(); }
-  /// Why the store cannot continue, if the journal ends here.
-  std::optional<std::string> failure() const;
+  bool is_open() const { return is_open_; }
   bool has_seen_digest() const { return has_seen_digest_; }
   RoundNumber last_note() const { return last_note_; }
 
  private:
-  void check_first_digest(const std::optional<JournalDigest>& digest);
   void restore(Uid uid, const ReplicaSummary& summary);
 
   ReplicaTable& table_;
+  Redo& redo_;
   const RoundNumber shown_;
   ReplicaSummaries summaries_;
-  std::optional<RoundNumber> open_hole_;
+  std::set<Uid> described_;  ///< since the last hole
+  bool is_open_ = false;
   bool follows_hole_ = false;
   bool has_seen_digest_ = false;
   RoundNumber last_note_;
-  std::string failure_;
 };
 
 }  // namespace strandlog::store

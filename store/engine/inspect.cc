@@ -9,8 +9,11 @@
 #include "store/disk/posix_disk.h"
 #include "store/disk/read_only_disk.h"
 #include "store/engine/recovery.h"
+#include "store/engine/remnants.h"
 #include "store/journal/end_record.h"
 #include "store/journal/journal_scan.h"
+#include "store/journal/metadata_copy.h"
+#include "store/journal/side_file.h"
 #include "store/segment/segment.h"
 
 namespace strandlog::store {
@@ -35,6 +38,7 @@ class Inspector {
   Result<void> look_at_round(const JournalScan& scan, const ScannedRound& round, bool last);
   Result<void> look_at_replaced(const JournalScan& scan);
   void look_at_end_record(const JournalScan& scan);
+  void rejoin_remnants(ReplicaLog& log);
   void look_at_remnants(const ReplicaLog& log, InspectedReplica& out);
   void find_damage(const std::string& file, const ScannedRound& round, const Item& item,
                    ByteView bytes);
@@ -42,6 +46,7 @@ class Inspector {
   Result<void> look_at_segment(const ReplicaLog& log, const SegmentRange& range,
                                InspectedReplica& out);
   void look_at_window(const ReplicaLog& log, SegmentWalk& walk, InspectedReplica& out);
+  void take_from_journal(const ReplicaLog& log, Index last, InspectedReplica& out);
   void look_at_memory(const ReplicaLog& log, InspectedReplica& out);
   void count(const EntryView& entry, bool in_segment, InspectedReplica& out);
   void add_damage(const std::string& file, uint64_t position, Uid uid, Index index,
@@ -56,7 +61,11 @@ class Inspector {
   std::unique_ptr<ReplicaTable> table_ = std::make_unique<ReplicaTable>(kChunkBytes);
   std::optional<Pages> memory_;
   Inspection out_;
-  bool has_stopped_cleanly_ = false;  ///< the end record names the journal's last group commit
+  Index counted_;  ///< the last entry of the current replica
+  std::vector<std::string> journal_files_;
+  std::unique_ptr<ReplicaTable> in_journal_;  ///< has all their entries as remnants, once needed
+  bool has_stopped_cleanly_ = false;
+  bool is_last_durable_ = false;  ///< the end record names the journal's last group commit
 };
 
 // -------------------------------------------------------------------------------------- journal
@@ -124,6 +133,7 @@ Result<void> Inspector::look_at_journal(const JournalScan& scan, RoundNumber aft
   out_.journal_files = scan.files.size();
   for (const ScannedFile& file : scan.files) {
     out_.journal_bytes += file.bytes;
+    journal_files_.push_back(file.path);
     if (file.header) out_.boot_epoch = std::max(out_.boot_epoch, file.header->boot_epoch);
     // A crash can tear the header of the newest file, and the successor's number in the one before.
     const bool is_needed = std::ranges::any_of(scan.chain, [&](const ChainLink& link) {
@@ -137,7 +147,7 @@ Result<void> Inspector::look_at_journal(const JournalScan& scan, RoundNumber aft
   for (const ChainLink& link : scan.chain) {
     if (link.number <= after) continue;  // a base image shows what these did
     if (out_.rounds++ == 0) out_.first_round = link.number;
-    const bool last = &link == &scan.chain.back() && !has_stopped_cleanly_;
+    const bool last = &link == &scan.chain.back() && !is_last_durable_;
     if (link.found) {
       out_.boot_epoch = std::max(out_.boot_epoch, link.found->fixed.boot_epoch);
       TRY(look_at_round(scan, *link.found, last));
@@ -159,9 +169,14 @@ Result<void> Inspector::look_at_journal(const JournalScan& scan, RoundNumber aft
 void Inspector::look_at_end_record(const JournalScan& scan) {
   const auto record = read_end_record(disk_, store_);
   if (!record.ok()) return add_damage(kEndRecordFile, 0, Uid{}, Index{}, record.error().text);
-  const RoundNumber end = record->transform([](const RoundHead& head) { return head.fixed.number; })
-                              .value_or(RoundNumber{});
-  has_stopped_cleanly_ = end != RoundNumber{} && end == scan.highest;
+  const EndRecord found = record->value_or(EndRecord{});
+  const RoundNumber end = found.head.fixed.number;
+  has_stopped_cleanly_ = found.is_final && end == scan.highest;
+  is_last_durable_ = end >= scan.highest;
+  if (has_stopped_cleanly_ && read_metadata_copy(disk_, store_).bytes < found.metadata_bytes)
+    add_damage(kMetadataCopyFile, 0, Uid{}, Index{}, "the copy of the metadata is corrupt");
+  if (!has_stopped_cleanly_ && !scan.lost_end.empty())
+    add_damage(kJournalDirectory, 0, Uid{}, Index{}, scan.lost_end);
   if (end <= scan.highest) return;
   add_damage(kJournalDirectory, 0, Uid{}, Index{},
              "group commits " + std::to_string(scan.highest.value + 1) + " to " +
@@ -177,6 +192,7 @@ void Inspector::count(const EntryView& entry, bool in_segment, InspectedReplica&
   out.control_entries += data ? 0 : 1;
   if (data) out.records += records_in(h, entry.body);
   out.bytes += entry.whole.size();
+  counted_ = h.index;
   if (visit_) visit_({out.spec, entry, in_segment, table_->logs.at(out.spec.uid).state()});
 }
 
@@ -230,8 +246,28 @@ void Inspector::look_at_window(const ReplicaLog& log, SegmentWalk& walk, Inspect
     if (auto body = walk.check_body(entry); !body.ok()) {
       add_damage(file.path, entry.position, file.uid, entry.header.index, body.error().text);
     } else {
+      take_from_journal(log, entry.header.index.previous(), out);
       count({entry.header, entry.whole.subspan(kEntryHeaderBytes), entry.whole}, true, out);
     }
+  }
+}
+
+// Until its files are reused, the journal has a second copy of what a segment has lost.
+void Inspector::take_from_journal(const ReplicaLog& log, Index last, InspectedReplica& out) {
+  if (counted_ >= last || !visit_ || (wants_ && !wants_(out.spec))) return;
+  if (!in_journal_) {
+    in_journal_ = std::make_unique<ReplicaTable>(kChunkBytes);
+    for (const auto& [uid, state] : table_->states)
+      in_journal_->add(state.spec).state().had = {state.term, kUnknownEnd};
+    RemnantFinder finder(*in_journal_);
+    for (const std::string& path : journal_files_) {
+      if (const auto bytes = read_whole_file(disk_, path); bytes.ok()) finder.search(*bytes);
+    }
+  }
+  const auto& copies = in_journal_->find(out.spec.uid)->remnants;
+  for (auto at = copies.upper_bound(counted_); at != copies.end() && at->first <= last; ++at) {
+    const EntryView entry = decode_entry(at->second, out.spec.group).value();
+    if (log.term_at(at->first) == entry.header.term) count(entry, false, out);
   }
 }
 
@@ -247,6 +283,17 @@ void Inspector::look_at_memory(const ReplicaLog& log, InspectedReplica& out) {
     } else if (!ref.is_damaged) {  // the journal's round was told of
       add_damage(kJournalDirectory, 0, state.spec.uid, index, entry.error().text);
     }
+  }
+}
+
+// As a broker would, so that transactions and a compacted prefix among them are understood.
+void Inspector::rejoin_remnants(ReplicaLog& log) {
+  if (const auto start = start_among_remnants_of(log)) log.trim(*start);
+  std::vector<EntryHeader> headers;
+  while (log.in_service()) {
+    const auto next = log.remnants.find(log.state().last.plus(1));
+    if (next == log.remnants.end() || !log.check_run(next->second, headers).ok()) return;
+    table_->add_run(log, Bytes(next->second), headers, false);
   }
 }
 
@@ -270,6 +317,11 @@ void Inspector::look_at_remnants(const ReplicaLog& log, InspectedReplica& out) {
     end = entry->header.next_offset();
   }
   if (last >= state.had.last && last > state.last) return;
+  if (state.had.last == kUnknownEnd) {
+    return add_damage(
+        kJournalDirectory, 0, state.spec.uid, last.plus(1),
+        name + " may have lost entries from offset " + std::to_string(end.value) + " on");
+  }
   add_damage(kJournalDirectory, 0, state.spec.uid, last.plus(1),
              name + " has lost its entries from offset " + std::to_string(end.value) +
                  " on: its log reached entry " + std::to_string(state.had.last.value));
@@ -290,7 +342,9 @@ Result<void> Inspector::look_at_replica(const ReplicaLog& log) {
   if (state.is_short()) out.had = state.had.last;
   if (!state.configurations.empty()) out.configuration = state.configurations.back().value;
   size_t found_before = out_.damage.size();
+  counted_ = state.start.index;
   for (const SegmentRange& range : log.segments()) TRY(look_at_segment(log, range, out));
+  if (!log.segments().empty()) take_from_journal(log, log.segments().back().end.index, out);
   look_at_memory(log, out);
   bool named = found_before != out_.damage.size() ||
                std::any_of(out_.damage.begin(), out_.damage.end(),
@@ -306,8 +360,11 @@ Result<void> Inspector::look_at_replica(const ReplicaLog& log) {
 Result<Inspection> Inspector::run() {
   NoRandom random;
   Journal journal(disk_, random, JournalOptions{store_, 0, 0});
-  ASSIGN(JournalScan scan, scan_journal(disk_, store_));
-  const auto recovered = recover(disk_, scan, *table_, journal);
+  auto strict = scan_journal(disk_, store_);
+  if (!strict.ok() && strict.error().code != Code::kCorruption) return strict.error();
+  const auto recovered =
+      strict.ok() ? recover(disk_, *strict, *table_, journal) : Result<Recovered>(strict.error());
+  ASSIGN(JournalScan scan, strict.ok() ? std::move(strict) : scan_journal(disk_, store_, true));
   if (!recovered.ok() && recovered.error().code != Code::kCorruption) return recovered.error();
   if (!recovered.ok()) {
     out_.is_replayable = false;
@@ -318,12 +375,17 @@ Result<Inspection> Inspector::run() {
   }
   // Recovery falls back on the older checkpoint, so it needs every group commit since that one.
   const RoundNumber needed_after = recovered.ok() ? recovered->needed_after : RoundNumber{};
-  while (recovered.ok() && recovered->has_summaries && !scan.chain.empty() &&
-         scan.chain.front().number > needed_after && cross_hole(scan)) {
+  while (recovered.ok() && (recovered->has_summaries || recovered->has_hole) &&
+         !scan.chain.empty() && scan.chain.front().number > needed_after && cross_hole(scan)) {
   }
   look_at_end_record(scan);
   TRY(look_at_journal(scan, needed_after));
-  for (const auto& [uid, log] : table_->logs) TRY(look_at_replica(log));
+  for (auto& [uid, log] : table_->logs) {
+    if (visit_) rejoin_remnants(log);
+    TRY(look_at_replica(log));
+  }
+  if (recovered.ok() && recovered->has_hole && out_.sound())
+    add_damage(kJournalDirectory, 0, Uid{}, Index{}, recovered->damage);
   return std::move(out_);
 }
 

@@ -2,6 +2,7 @@
 #include "store/engine/recovery.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 
 #include "base/log.h"
@@ -9,15 +10,25 @@
 #include "base/mutant.h"
 #include "store/engine/hole_proof.h"
 #include "store/engine/redo.h"
+#include "store/engine/remnants.h"
 #include "store/journal/end_record.h"
+#include "store/journal/side_file.h"
+#include "store/segment/segment_rescue.h"
 
 namespace strandlog::store {
 namespace {
 
+/// More than a broker writes between two end records.
+constexpr uint64_t kUnrecordedRounds = 100'000;
+
 class Recovery {
  public:
   Recovery(Disk& disk, JournalScan scan, ReplicaTable& table, Journal& journal)
-      : disk_(disk), table_(table), journal_(journal), redo_(table, disk), scan_(std::move(scan)) {}
+      : disk_(disk),
+        table_(table),
+        journal_(journal),
+        redo_(table, disk, journal.store()),
+        scan_(std::move(scan)) {}
   Result<Recovered> run();
   Result<void> salvage();
 
@@ -43,6 +54,10 @@ class Recovery {
   void load_image_replica(const Item& item, const Item* tail, const RoundFixed& fixed,
                           ByteView bytes);
   Result<void> redo_from(RoundNumber shown);
+  Result<void> redo_without_checkpoint();
+  Result<void> finish_proof(HoleProof& proof);
+  void rescue_logs();
+  Result<void> find_remnants();
   Result<void> redo_link(size_t link, HoleProof& proof);
   Result<std::vector<RepeatedItem>> told_after(size_t link);
   Result<void> hand_over();
@@ -67,8 +82,10 @@ class Recovery {
   std::optional<ScannedRound> cut_at_;  ///< and where it is
   std::vector<Image> images_;           ///< newest first
   std::vector<RepeatedItem> last_items_;
-  std::optional<RoundHead> lost_end_;     ///< the end record, if the journal stops before it
-  std::optional<RoundHead> current_end_;  ///< the same, if the journal ends with it
+  std::optional<EndRecord> end_;
+  std::optional<RoundNumber> lost_end_;  ///< no group commit lies beyond this number
+  bool has_lost_checkpoints_ = false;
+  std::map<std::string, std::map<uint64_t, uint64_t>> redone_;  ///< byte ranges, by file
   bool is_salvage_ = false;
   bool has_digest_ = false;
   Recovered recovered_;
@@ -126,27 +143,32 @@ Result<void> Recovery::judge_last_round() {
 void Recovery::find_lost_end() {
   auto record = read_end_record(disk_, journal_.store());
   if (!record.ok()) LOG(kWarn, "cannot read the file END", kv("why", record.error().text));
-  std::optional<RoundHead> end = record.ok() ? std::move(*record) : std::nullopt;
-  if (!end) return;
+  if (record.ok()) end_ = std::move(*record);
   std::vector<ChainLink>& chain = scan_.chain;
+  const RoundNumber recorded = end_ ? end_->head.fixed.number : RoundNumber{};
   // An earlier start has found the same, and its boot commit is torn.
-  if (chain.size() == 1 && !chain.back().found &&
-      chain.back().number == end->fixed.number.plus(2) && cross_hole(scan_))
+  if (end_ && chain.size() == 1 && !chain.back().found && chain.back().number > recorded &&
+      scan_.earlier.upper_bound(recorded) == scan_.earlier.end() && cross_hole(scan_))
     chain.pop_back();
-  const bool reaches_it =
-      !chain.empty() && (chain.back().number > end->fixed.number ||
-                         (chain.back().number == end->fixed.number && chain.back().found));
-  if (reaches_it) {
-    if (chain.back().number == end->fixed.number) current_end_ = std::move(end);
-    return;
-  }
-  scan_.highest = std::max(scan_.highest, end->fixed.number.plus(2));
-  recovered_.highest_epoch = end->fixed.boot_epoch;
-  lost_end_ = std::move(end);
+  const RoundNumber reached = chain.empty()        ? RoundNumber{}
+                              : chain.back().found ? chain.back().number
+                                                   : chain.back().number.previous();
+  const bool is_final = end_ && end_->is_final && reached <= recorded;
+  if (reached >= recorded && (is_final || scan_.lost_end.empty())) return;
+  recovered_.damage = reached >= recorded
+                          ? scan_.lost_end
+                          : "it ends before group commit " + std::to_string(recorded.value);
+  lost_end_ = is_final ? recorded : std::max(reached, recorded).plus(kUnrecordedRounds);
+  // Without a record, only the peers can tell an old directory from one that has lost its end.
+  recovered_.last_durable = end_ ? *lost_end_ : reached;
+  scan_.highest = std::max(scan_.highest, lost_end_->plus(2));
+  if (end_) recovered_.highest_epoch = end_->head.fixed.boot_epoch;
 }
 
 Result<std::optional<JournalDigest>> Recovery::newest_digest() {
-  if (lost_end_) return JournalDigest::in(lost_end_->items);
+  if (lost_end_ && end_ &&
+      (scan_.chain.empty() || scan_.chain.back().number <= end_->head.fixed.number))
+    return JournalDigest::in(end_->head.items);
   for (size_t i = scan_.chain.size(); i-- > 0;) {
     const ChainLink& link = scan_.chain[i];
     if (!link.found) continue;
@@ -169,8 +191,7 @@ Result<void> Recovery::cross_needed_holes() {
   ASSIGN(const auto digest, newest_digest());
   has_digest_ = digest.has_value();
   if (digest) recovered_.needed_after = digest->older_image;
-  if (!digest && !is_salvage_) return {};
-  const RoundNumber oldest_needed = digest && !is_salvage_ ? digest->older_image : RoundNumber{};
+  const RoundNumber oldest_needed = digest ? digest->older_image : RoundNumber{};
   while (!has_start() && !reaches(oldest_needed) && cross_hole(scan_)) TRY(find_images());
   return {};
 }
@@ -250,14 +271,39 @@ Result<void> Recovery::choose_start() {
     best = &images_.front();
     recovered_.newest_image = best->shows;
   }
-  if (!best && !scan_.reaches_first_round) {
-    return untrusted("group commits before " + std::to_string(scan_.chain.front().number.value) +
-                     " are missing and no checkpoint is left");
-  }
+  const bool has_hole = lost_end_ || std::ranges::any_of(scan_.chain, &ChainLink::ends_hole);
+  const RoundNumber shown = best ? best->shows : RoundNumber{};
+  // Segments that only an older state lists may be deleted.
+  const bool is_too_old = has_digest_ && has_hole && shown < recovered_.needed_after;
+  // Without summaries, a hole at the beginning looks like files that were reused.
+  const bool lacks_beginning =
+      !scan_.reaches_first_round ||
+      (!has_digest_ && (scan_.chain.empty() ? has_hole : scan_.chain.front().ends_hole));
+  if (is_too_old || (!best && lacks_beginning)) return redo_without_checkpoint();
   if (!has_digest_ && whole.size() < 2) recovered_.needed_after = recovered_.newest_image;
   if (!best) return redo_from(RoundNumber{0});
   TRY(load_image(*best));
   return redo_from(best->shows);
+}
+
+// Each log is read from its segments, as after a hole that began before its creation.
+Result<void> Recovery::redo_without_checkpoint() {
+  MetadataCopy& copy = redo_.metadata_copy();
+  if (copy.as_of == RoundNumber{} && !is_salvage_)
+    return untrusted("its beginning is missing and no checkpoint is left");
+  const auto names = disk_.list(kSegmentsDirectory);
+  for (size_t i = 0; is_salvage_ && names.ok() && i < names->size(); ++i) {
+    const Uid uid{std::strtoull((*names)[i].c_str(), nullptr, 10)};
+    if (const auto header = first_segment_header(disk_, uid))
+      copy.replicas.try_emplace(
+          uid,
+          MetadataCopy::Replica{
+              {uid, header->group, {}, header->topic_name, header->partition}, Life::kLive, {}});
+  }
+  has_lost_checkpoints_ = true;
+  recovered_.newest_image = recovered_.older_image = {};
+  recovered_.damage = "it has lost both checkpoints";
+  return redo_from(recovered_.needed_after);
 }
 
 // What the round after `link` tells of it.
@@ -289,7 +335,11 @@ Result<void> Recovery::redo_link(size_t link, HoleProof& proof) {
     if (loaded.ok()) {
       last_items_ = repeat_of(loaded->head.items);
       TRY(redo_.apply(loaded->head, loaded->bytes));
-      proof.on_head(loaded->head);
+      if (!at.found->fixed.has_image)
+        redone_[scan_.files[at.found->file].path][at.found->position] =
+            at.found->position + at.found->fixed.total_bytes;
+      if (const auto proved = proof.on_head(loaded->head); !proved.ok())
+        return untrusted(proved.error().text);
       if (!proof.is_open()) redo_.end_hole();
       return {};
     }
@@ -309,34 +359,95 @@ Result<void> Recovery::redo_link(size_t link, HoleProof& proof) {
 Result<void> Recovery::redo_from(RoundNumber shown) {
   size_t begin = 0;
   while (begin < scan_.chain.size() && scan_.chain[begin].number <= shown) ++begin;
-  if (begin == 0 && !scan_.chain.empty() && !(shown.value == 0 && scan_.reaches_first_round)) {
+  if (begin == 0 && !has_lost_checkpoints_ && !scan_.chain.empty() &&
+      !(shown.value == 0 && scan_.reaches_first_round)) {
     const auto& [number, first, ends_hole] = scan_.chain.front();
     if (!ends_hole && (!first || first->fixed.previous != shown)) {
       return untrusted("group commits after " + std::to_string(shown.value) + " are missing");
     }
   }
-  HoleProof proof(table_, shown);
+  HoleProof proof(table_, redo_, shown);
+  if (has_lost_checkpoints_) {
+    recovered_.has_hole = true;
+    proof.on_hole(shown);
+    redo_.begin_hole();
+  }
+  redo_.begin_after(shown);
   for (size_t link = begin; link < scan_.chain.size(); ++link) {
     if (is_mutant(Mutant::kCutAtDamage) && !scan_.chain[link].found) break;
     const auto redone = redo_link(link, proof);
     if (!redone.ok() && !(is_salvage_ && redone.error().code == Code::kCorruption)) return redone;
   }
-  if (lost_end_) {
-    proof.on_hole(lost_end_->fixed.number);
-    redo_.begin_hole();
-    proof.on_head(*lost_end_);
-    recovered_.has_hole = true;
-  } else if (current_end_ && proof.is_open()) {
-    proof.on_head(*current_end_);
-  }
-  if (const auto why = proof.failure(); why && !is_salvage_) return untrusted(*why);
+  if (const auto proved = finish_proof(proof); !proved.ok() && !is_salvage_)
+    return untrusted(proved.error().text);
+  const size_t unproven = proof.assume_the_worst(end_ ? end_->highest_term : Term{});
   recovered_.has_summaries = proof.has_seen_digest();
   recovered_.last_note = proof.last_note();
   redo_.finish();
+  rescue_logs();
+  TRY(find_remnants());
   auto damaged = [](const Image& image) { return !image.whole; };
   const bool lacks_fallback = has_digest_ && recovered_.older_image < recovered_.needed_after;
   recovered_.damaged =
       redo_.found_damage() || lacks_fallback || std::ranges::any_of(images_, damaged);
+  if (recovered_.damaged && recovered_.damage.empty()) {
+    recovered_.damage = recovered_.has_hole    ? "it has a hole"
+                        : redo_.found_damage() ? "a group commit is corrupt"
+                                               : "a checkpoint is corrupt";
+  }
+  if (unproven > 0)
+    recovered_.damage += ", and " + std::to_string(unproven) + " replicas may have lost entries";
+  return {};
+}
+
+// Summaries in the end record count only if no group commit can have followed it.
+Result<void> Recovery::finish_proof(HoleProof& proof) {
+  if (lost_end_) {
+    proof.on_hole(*lost_end_);
+    redo_.begin_hole();
+    recovered_.has_hole = true;
+  }
+  if (!end_ || !proof.is_open()) return {};
+  const RoundNumber last =
+      lost_end_.value_or(scan_.chain.empty() ? RoundNumber{} : scan_.chain.back().number);
+  if (end_->is_final && end_->head.fixed.number == last) return proof.on_head(end_->head);
+  const auto digest = JournalDigest::in(end_->head.items);
+  return digest ? proof.on_digest(*digest) : Result<void>();
+}
+
+void Recovery::rescue_logs() {
+  if (!redo_.found_damage()) return;
+  for (auto& [uid, log] : table_.logs) {
+    const ReplicaState& state = log.state();
+    if (!log.in_service() || !state.is_short()) continue;
+    const Index last = state.last;
+    // Its trim entries move the start further, and bring back the prefix and the remote log.
+    const auto first =
+        has_lost_checkpoints_ && last == Index{} ? first_segment_header(disk_, uid) : std::nullopt;
+    if (first && first->first > Index{1})
+      log.trim({first->first.previous(), first->term, first->base_offset, first->chain_before});
+    rescue_from_segments(disk_, log);
+    if (state.last > last && !log.segments().empty()) recovered_.rescued.emplace_back(uid, last);
+  }
+}
+
+// An entry can be intact although its group commit or its file has lost its head.
+Result<void> Recovery::find_remnants() {
+  RemnantFinder finder(table_);
+  if (!finder.has_truncated_logs()) return {};
+  ASSIGN(const Bytes saved, read_whole_file(disk_, kRemnantsFile));
+  finder.search(saved);
+  if (!redo_.found_damage()) return {};
+  for (const Bytes& run : redo_.metadata_copy().catalog_entries) finder.search(run);
+  for (const ScannedFile& file : scan_.files) {
+    ASSIGN(const Bytes bytes, read_whole_file(disk_, file.path));
+    uint64_t from = 0;
+    for (const auto& [begin, end] : redone_[file.path]) {
+      if (begin > from) finder.search(bytes.view().subspan(from, begin - from));
+      from = std::min<uint64_t>(end, bytes.size());
+    }
+    finder.search(bytes.view().subspan(from));
+  }
   return {};
 }
 
@@ -359,6 +470,7 @@ Result<void> Recovery::hand_over() {
     end.position = cut_at_->position;
   }
   end.header_is_sure = is_header_sure(end);
+  end.is_lost = lost_end_.has_value();
   // As while running: each start would take a file more than it gives back, and on a full disk
   // there is nothing else to use.
   end.shown = recovered_.older_image;
@@ -367,9 +479,9 @@ Result<void> Recovery::hand_over() {
   if (!chain.empty()) last.number = chain.back().number;
   if (chain.size() > 1) last.previous = chain[chain.size() - 2].number;
   last.items = std::move(last_items_);
-  recovered_.last_durable = lost_end_ ? lost_end_->fixed.number : last.number;
+  if (!lost_end_) recovered_.last_durable = last.number;
   // The boot commit follows two numbers that were never written, so every later start sees a hole.
-  if (lost_end_) last = {lost_end_->fixed.number.plus(2), lost_end_->fixed.number.plus(1), {}};
+  if (lost_end_) last = {lost_end_->plus(2), lost_end_->plus(1), {}};
   recovered_.last = last;
   journal_.follow(std::move(last));
   return lost_end_ ? Result<void>() : write_last_anew();
@@ -420,6 +532,7 @@ Result<Recovered> Recovery::run() {
 Result<void> Recovery::salvage() {
   is_salvage_ = true;
   TRY(judge_last_round());
+  find_lost_end();
   return choose_start();
 }
 

@@ -21,6 +21,8 @@ struct Recovered {
   LastRound last;
   /// The last group commit that was durable. It lies beyond the journal if that has lost its end.
   RoundNumber last_durable;
+  std::string damage;                          ///< as Store::journal_damage()
+  std::vector<std::pair<Uid, Index>> rescued;  ///< logs that segments have extended after an entry
   bool has_hole = false;       ///< so the boot commit must describe every replica
   bool has_summaries = false;  ///< so every later group commit must have them too
   RoundNumber last_note;       ///< the last group commit with a note

@@ -34,6 +34,27 @@ constexpr bool others_know(const RepeatedItem& item) {
 
 }  // namespace
 
+MetadataCopy& Redo::metadata_copy() {
+  if (!copy_) copy_ = read_metadata_copy(disk_, store_);
+  return *copy_;
+}
+
+ReplicaLog* Redo::find_or_recreate(Uid uid) {
+  if (ReplicaLog* log = table_.find(uid); log != nullptr || !found_damage_) return log;
+  const auto copied = metadata_copy().replicas.find(uid);
+  if (copied == metadata_copy().replicas.end() || copied->second.spec.uid != uid) return nullptr;
+  ReplicaLog& log = table_.add(copied->second.spec);
+  log.state().life = copied->second.life;
+  if (log.in_service()) log.set_configuration(Index{0}, copied->second.configuration);
+  before_hole_.insert(uid);
+  return &log;
+}
+
+void Redo::restore_notes() {
+  if (metadata_copy().notes_as_of <= last_applied_) return;
+  for (const auto& [name, value] : metadata_copy().notes) table_.notes[name] = value;
+}
+
 void Redo::load_tail(ReplicaLog& log, ByteView run, bool is_whole) {
   ReplicaState& state = log.state();
   const LogEnd end = state.end();
@@ -58,7 +79,15 @@ Result<void> Redo::apply(const RoundHead& head, ByteView bytes) {
     const bool may_lapse = item.kind == ItemKind::kBoot ||  // the next start tells the same
                            item.kind == ItemKind::kReminder;
     if (may_lapse) continue;
-    ReplicaLog* log = table_.find(item.uid);
+    if (item.kind == ItemKind::kNote && is_copied(head.fixed.number)) {
+      restore_notes();
+      continue;
+    }
+    ReplicaLog* log = find_or_recreate(item.uid);
+    // A committed trim entry is carried out again.
+    if (log && (item.kind == ItemKind::kMade ||
+                (item.kind == ItemKind::kTrim && item.first <= log->state().last)))
+      continue;
     if (item.kind == ItemKind::kEntries && log && log->in_service()) {
       apply_damaged(*log, item, item_payload(item, head.fixed, bytes));
       continue;
@@ -73,15 +102,26 @@ Result<void> Redo::apply(const RoundHead& head, ByteView bytes) {
     if (item.uid.value == 0) return Error{Code::kCorruption, what};
     table_.set_fault(item.uid, what);
   }
+  last_applied_ = head.fixed.number;
   return {};
 }
 
 Result<void> Redo::apply_lost(RoundNumber number, const std::vector<RepeatedItem>& items) {
   std::string what =
       "journal: group commit " + std::to_string(number.value) + ": the header is corrupt";
-  for (const RepeatedItem& item : items) {
+  found_damage_ = true;
+  for (RepeatedItem item : items) {
     constexpr uint32_t kHarmless = bit_of(ItemKind::kBoot) | bit_of(ItemKind::kReminder);
-    ReplicaLog* log = table_.find(item.uid);
+    constexpr uint32_t kCopied =
+        bit_of(ItemKind::kMade) | bit_of(ItemKind::kLife) | bit_of(ItemKind::kNote);
+    ReplicaLog* log = find_or_recreate(item.uid);
+    if ((item.kinds & kCopied) != 0 && is_copied(number)) {
+      item.kinds &= ~kCopied;
+      if (item.uid == Uid{}) restore_notes();
+      const auto copied = metadata_copy().replicas.find(item.uid);
+      if (log && copied != metadata_copy().replicas.end())
+        apply_life(*log, {.argument = static_cast<uint16_t>(copied->second.life)});
+    }
     if (log && log->in_service() && others_know(item)) {
       lose_vote(log->state(), item);
       if (item.last.value != 0) lose(*log, item.first, {item.last_term, item.last});
@@ -91,7 +131,6 @@ Result<void> Redo::apply_lost(RoundNumber number, const std::vector<RepeatedItem
       return Error{Code::kCorruption, what + ", and it held metadata of the whole store"};
     }
   }
-  found_damage_ = true;
   LOG(kWarn, "the header of a group commit in the journal is lost", kv("round", number),
       kv("replicas", items.size()));
   return {};
@@ -99,6 +138,7 @@ Result<void> Redo::apply_lost(RoundNumber number, const std::vector<RepeatedItem
 
 void Redo::begin_hole() {
   found_damage_ = true;
+  restore_notes();
   for (const auto& [uid, log] : table_.logs) before_hole_.insert(uid);
 }
 
@@ -123,6 +163,7 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
     case ItemKind::kImageTail:
     case ItemKind::kSummary:
     case ItemKind::kDigest:
+    case ItemKind::kEnd:
       return {};
     case ItemKind::kNote:
     case ItemKind::kReminder: {
@@ -143,7 +184,7 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
     case ItemKind::kSegmentReference:
       break;
   }
-  ReplicaLog* log = table_.find(item.uid);
+  ReplicaLog* log = find_or_recreate(item.uid);
   if (!log || log->state().life == Life::kDead) {
     if (!log && item.uid.value != 0)
       table_.set_fault(item.uid, item_name(item) + " precedes the creation of the replica");
@@ -170,8 +211,8 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
     case ItemKind::kTruncation:
       apply_truncation(*log, item);
       return {};
-    case ItemKind::kConfiguration:
-      log->set_configuration(item.first, Bytes::copy(payload));
+    case ItemKind::kConfiguration:  // it belongs to a new log start, which may have been skipped
+      if (!log->beyond) log->set_configuration(item.first, Bytes::copy(payload));
       return {};
     case ItemKind::kTrim:
       apply_trim(*log, item, payload);
@@ -180,7 +221,7 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
       apply_life(*log, item);
       return {};
     case ItemKind::kProducers:
-      apply_producers(*log, item, payload);
+      if (!log->beyond) apply_producers(*log, item, payload);
       return {};
     case ItemKind::kMade:
     case ItemKind::kNote:
@@ -193,6 +234,7 @@ Result<void> Redo::apply_item(const Item& item, ByteView payload) {
     case ItemKind::kSeal:
     case ItemKind::kSummary:
     case ItemKind::kDigest:
+    case ItemKind::kEnd:
       break;
   }
   table_.set_fault(item.uid, "journal: " + item_name(item) + " is not supported by this build");
@@ -304,7 +346,6 @@ void Redo::apply_damaged(ReplicaLog& log, Item item, ByteView run) {
 
 // Where an entry ends is in its header, and that may be what is damaged: any byte may begin one.
 void Redo::keep_remnants(ReplicaLog& log, ByteView run) {
-  const Bytes kept = Bytes::copy(run);
   size_t at = 0;
   while (at + kEntryHeaderBytes <= run.size()) {
     const ByteView rest = run.subspan(at++);
@@ -312,7 +353,7 @@ void Redo::keep_remnants(ReplicaLog& log, ByteView run) {
     auto entry = decode_entry(rest, log.state().spec.group);
     if (!entry.ok()) continue;
     const size_t bytes = entry->whole.size();
-    log.remnants.insert_or_assign(entry->header.index, kept.slice(at - 1, bytes));
+    log.remnants.insert_or_assign(entry->header.index, Bytes::copy(entry->whole));
     at += bytes - 1;
   }
 }
@@ -368,6 +409,7 @@ void Redo::apply_installed(ReplicaLog& log, const Item& item, ByteView payload) 
   part->state.vote = log.state().vote;
   part->state.had = std::max(part->state.had, log.state().had);  // until it is as long again
   log.restore(std::move(*part));
+  before_hole_.erase(item.uid);
   if (log.state().fault) found_damage_ = true;
 }
 
@@ -383,6 +425,7 @@ void Redo::apply_truncation(ReplicaLog& log, const Item& item) {
     return;
   }
   log.beyond.reset();
+  if (!is_of_raft) before_hole_.erase(item.uid);  // an earlier start has found the same
   if (auto cut = cut_log(disk_, log, keep); !cut.ok()) {
     table_.set_fault(item.uid, "journal: truncation to entry " + std::to_string(keep.value) + ": " +
                                    cut.error().text);
@@ -402,11 +445,15 @@ void Redo::apply_trim(ReplicaLog& log, const Item& item, ByteView payload) {
                                    " does not match that entry in the log");
     return;
   }
-  const bool may_differ = (before_hole_.contains(item.uid) || log.beyond) &&
-                          item.first >= log.state().start.index &&
-                          log.term_at(item.first) != item.term;
-  if (may_differ || (log.beyond && item.first > log.state().last)) {
-    // The leader would send what comes behind it, without configurations and producers before.
+  // The log may lack the trim entry with its compacted prefix, or configurations and producers from
+  // before the new start. Its old segments are still there, and the trim is repeated later.
+  if (before_hole_.contains(item.uid) || (log.beyond && log.state().is_short())) {
+    if (item.first <= log.state().last) return;
+    log.state().had = std::max(log.state().had, {item.term, item.first});
+    log.beyond = item.first;
+    return;
+  }
+  if (log.beyond && item.first > log.state().last) {
     return table_.set_fault(item.uid, "journal: entries " +
                                           std::to_string(log.state().last.value + 1) + " to " +
                                           std::to_string(item.first.value) + " are lost");

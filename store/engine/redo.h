@@ -6,14 +6,24 @@
 
 #include "base/env.h"
 #include "store/format/journal_format.h"
+#include "store/journal/metadata_copy.h"
 #include "store/memory/replica_table.h"
 
 namespace strandlog::store {
 
 class Redo {
  public:
-  Redo(ReplicaTable& table, Disk& disk) : table_(table), disk_(disk) {}
+  Redo(ReplicaTable& table, Disk& disk, const StoreId& store)
+      : table_(table), disk_(disk), store_(store) {}
 
+  /// It is read only once something is lost.
+  MetadataCopy& metadata_copy();
+  /// After a loss, a replica whose creation is missing is made from the metadata copy, with an
+  /// empty log. Null if it is not known there either.
+  ReplicaLog* find_or_recreate(Uid uid);
+
+  /// Redo continues after this group commit, which a checkpoint shows.
+  void begin_after(RoundNumber shown) { last_applied_ = shown; }
   /// Completes a log from a base image. Damage costs what it would in an item of entries.
   void load_tail(ReplicaLog& log, ByteView run, bool is_whole);
   /// Applies one round, whole in `bytes`. A damaged item costs its replica what others have, or
@@ -44,6 +54,10 @@ class Redo {
   /// The entries from `first` on are gone, and with them what followed up to `end`.
   void lose(ReplicaLog& log, Index first, LogEnd end);
   void lose_vote(ReplicaState& state, const RepeatedItem& item);
+  /// Takes the copy's notes, unless they are older than those of the journal.
+  void restore_notes();
+  /// Whether the copy shows what this group commit did to notes and lives.
+  bool is_copied(RoundNumber number) { return metadata_copy().as_of >= number; }
   /// Whether the first entries after a hole continue the log.
   void check_after_hole(ReplicaLog& log, const Item& item, bool continues);
   void apply_installed(ReplicaLog& log, const Item& item, ByteView payload);
@@ -54,6 +68,9 @@ class Redo {
 
   ReplicaTable& table_;
   Disk& disk_;
+  const StoreId store_;
+  std::optional<MetadataCopy> copy_;
+  RoundNumber last_applied_;
   std::vector<EntryHeader> headers_;
   std::set<Uid> before_hole_;  ///< logs that no entry has continued since
   bool found_damage_ = false;

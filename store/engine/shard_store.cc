@@ -95,7 +95,10 @@ Result<void> ShardStore::start() {
     if (log.state().start.index > Index{0}) reaper_.look_at_later(uid);
     if (log.state().life == Life::kDead || log.state().start.index > Index{0}) note_deletion(uid);
   }
-  wants_summaries_ = recovered.has_summaries;
+  if (recovered.has_summaries) enable_summaries();
+  journal_damage_ = recovered.damage;
+  const std::vector<std::pair<Uid, Index>> rescued = recovered.rescued;
+  keep_remnants();
   summaries_ = SummaryWriter(table_.states, recovered.last_note,
                              recovered.has_summaries ? recovered.needed_after : RoundNumber{});
   bool recovered_damage = recovered.damaged;
@@ -110,44 +113,17 @@ Result<void> ShardStore::start() {
   rewriter_.set_boot_epoch(boot_epoch_);
   measure_free_space();
   TRY(write_boot_round(std::move(recovered)));
+  // The record of a clean stop must not vouch for what is promised from now on.
+  if (const auto ended = wants_summaries_ ? recorder_.record_now(end_record()) : Result<void>();
+      !ended.ok())
+    LOG(kWarn, "cannot record the end of the journal", kv("why", ended.error().text));
   if (recovered_damage) damaged_until_ = durable_;
   measure_free_space();
   keep_spare_files();
   if (recovered_damage) tell_of_rot();
+  for (const auto& [uid, after] : rescued) tell_of_rescue(uid, after);
   tell_of_cuts();
   return {};
-}
-
-// It is mended, or its replica made anew, before somebody needs what is damaged here.
-void ShardStore::tell_of_rot() {
-  for (const auto& [uid, log] : table_.logs) {
-    if (!log.in_service()) continue;
-    for (Index index : log.damaged()) {
-      const EntryRef& entry = log.entry(index);
-      events_.push_back(
-          EntriesDamaged{uid,
-                         {index, index.plus(1), entry.base.plus(entry.records)},
-                         "entry " + std::to_string(index.value) + " is corrupt in the journal"});
-    }
-  }
-}
-
-// In the first round of this start: the next one must not take what comes now for what was lost.
-// The vote as well, of which the round may be lost.
-void ShardStore::tell_of_cuts() {
-  for (auto& [uid, log] : table_.logs) {
-    const ReplicaState& state = log.state();
-    if (!log.in_service() || !state.is_short()) continue;
-    log.cut_in = gathering();
-    draft_.touch(log, gathering());
-    draft_.add({.kind = ItemKind::kTruncation,
-                .uid = uid,
-                .first = state.last.plus(1),
-                .last = state.had.last,
-                .term = state.had.term});
-    draft_.set_hard_state(
-        {.kind = ItemKind::kHardState, .uid = uid, .term = state.term, .vote = state.vote});
-  }
 }
 
 // Without room for the last round as well the start would fail where it could serve: on a full
@@ -159,7 +135,7 @@ Result<RoundWrite> ShardStore::place_boot_round(Recovered recovered) {
   sealed_ = content.items.empty();
   const auto complete = [&] {
     add_boot(content, boot, boots);
-    if (recovered.has_hole) {
+    if (recovered.has_hole && wants_summaries_) {
       summaries_.describe_all(content.items, journal_.next_number(), older_image_);
     } else if (wants_summaries_) {
       summaries_.describe(content.items, journal_.next_number(), older_image_);
@@ -222,6 +198,7 @@ void ShardStore::make(const ReplicaSpec& spec, Bytes configuration) {
   ReplicaLog& log = table_.add(spec);
   checkpoint_.exclude(log);
   log.set_configuration(Index{0}, configuration);
+  recorder_.on_replica(spec.uid, gathering());
   draft_.touch(log, gathering());
   draft_.add({.kind = ItemKind::kMade, .uid = spec.uid}, encode_made(spec, configuration),
              table_.buffer);
@@ -236,6 +213,7 @@ void ShardStore::set_life(Uid uid, Life life) {
   draft_.touch(*log, gathering());
   draft_.add({.kind = ItemKind::kLife, .argument = static_cast<uint16_t>(life), .uid = uid});
   log->state().life = life;
+  recorder_.on_replica(uid, gathering());
   if (life != Life::kDead) return;
   filer_.end_segment(*log);
   appended_bytes_ -= log->unfiled_bytes();
@@ -304,6 +282,7 @@ void ShardStore::put(ItemKind kind, const std::string& name, Bytes value) {
   CHECK(value.size() <= kMaxNoteBytes);
   draft_.add({.kind = kind}, encode_note(name, value), table_.buffer);
   table_.notes[name] = std::move(value);
+  if (kind == ItemKind::kNote) recorder_.on_note(gathering());
   CHECK(table_.notes.size() <= kMaxNotes);
 }
 
@@ -477,6 +456,7 @@ Store::Figures ShardStore::figures() const {
   figures.room_bytes =
       figures.free_bytes -
       std::min(figures.free_bytes, space_needed(options_.reserve_bytes, kLargeAppend));
+  figures.is_end_unrecorded = recorder_.is_failing() ? 1 : 0;
   figures.dropped_bytes = reaper_.dropped_bytes();
   figures.segment_bytes_written = filer_.bytes_written();
   figures.disk_reads = reads_.disk_reads();

@@ -10,6 +10,7 @@
 #include "store/engine/checkpoint.h"
 #include "store/engine/direct_writes.h"
 #include "store/engine/file_reaper.h"
+#include "store/engine/progress_recorder.h"
 #include "store/engine/recovery.h"
 #include "store/engine/segment_rewriter.h"
 #include "store/journal/journal.h"
@@ -41,7 +42,10 @@ class ShardStore final : public Store {
     reaper_.forget_dead_replicas();
     has_current_formats_ = true;
   }
-  void enable_summaries() override { wants_summaries_ = true; }
+  void enable_summaries() override {
+    wants_summaries_ = true;
+    recorder_.enable();
+  }
   bool may_have_died(Uid uid) const override { return reaper_.may_have_died(uid); }
   void limit_segments(Uid uid, uint64_t bytes) override;
   void limit_segment_age(Uid uid, std::optional<int64_t> ms) override;
@@ -88,6 +92,7 @@ class ShardStore final : public Store {
   RoundNumber durable() const override { return durable_; }
   void submit() override;
   void seal() override;
+  void record_progress() override;
   Result<void> record_end() override;
   void renew_journal() override { suspect_until_ = last_round(); }
   Unerased unerased() const override {
@@ -107,6 +112,10 @@ class ShardStore final : public Store {
   void mend_header(Uid uid, Index read) override;
   bool is_in_memory(Uid uid, Index index) const override;
   Bytes remnant(Uid uid, Index first, uint64_t max_bytes) const override;
+  std::vector<DamagedEntries> missing_entries(Uid uid, size_t most) const override;
+  bool add_remnants(Uid uid, ByteView run) override;
+  std::optional<LogStart> start_among_remnants(Uid uid) const override;
+  const std::string& journal_damage() const override { return journal_damage_; }
   std::optional<Term> term_at(Uid uid, Index index) const override;
   std::optional<Offset> next_offset_at(Uid uid, Index index) const override;
   DiskLanes disk_lanes() const override;
@@ -155,8 +164,14 @@ class ShardStore final : public Store {
   void seal_when_idle();
   RoundNumber last_round() const { return RoundNumber{journal_.next_number().value - 1}; }
   void set_fault(Uid uid, const std::string& why);
+
+  // ---- store_salvage.cc
   void tell_of_rot();
   void tell_of_cuts();
+  void tell_of_rescue(Uid uid, Index after);
+  void keep_remnants();
+  void remove_needless_remnants();
+  EndRecord end_record() const;
 
   // ---- store_direct.cc
   uint64_t direct_threshold() const;
@@ -196,7 +211,7 @@ class ShardStore final : public Store {
   void move_start(ReplicaLog& log, const LogStart& start);
   bool image_is_due() const;
   bool images_are_wanted() const;
-  bool has_remnants() const;
+  bool has_unsaved_remnants() const;
   bool wants_checkpoint() const;
   bool checkpoint_due() const;
   void begin_checkpoint();
@@ -241,6 +256,11 @@ class ShardStore final : public Store {
   bool has_current_formats_ = false;
   bool wants_summaries_ = false;
   SummaryWriter summaries_;  ///< as of the last round that was sent
+  ProgressRecorder recorder_{disk_, table_, journal_.store()};
+  std::string journal_damage_;
+  bool are_remnants_saved_ = false;
+  /// While their file exists: the group commit from which on no log has remnants, once it is known.
+  std::optional<RoundNumber> remnants_needed_until_;
   SegmentReads reads_;
   SegmentHeaders segment_headers_;
   Checkpoint checkpoint_{options_, disk_};

@@ -89,6 +89,8 @@ void ShardStore::on_disk_done(const DiskDone& done) {
     if (added.ok()) keep_spare_files();
   } else if ((done.ticket & FileReaper::kTicket) != 0) {
     reaper_.on_done(done);
+  } else if ((done.ticket & ProgressRecorder::kTicket) != 0) {
+    recorder_.on_done(done);
   }
 }
 
@@ -112,6 +114,7 @@ void ShardStore::background() {
   file_ready();
   if (polls_ % kLookEveryPolls == 0) reaper_.look_for_dropped(durable_);
   reaper_.step(durable_, older_image_);
+  if (wants_summaries_ && recorder_.is_urgent(durable_)) recorder_.record(end_record());
   if (dirty() || writing() || failed_) return;
   if (image_is_due()) {
     send({}, true);  // it protects the round before it as a seal would
@@ -221,15 +224,16 @@ bool ShardStore::wants_checkpoint() const {
                        (reaper_.forgotten() >= kForgottenWorthACheckpoint && !reaper_.has_dead());
   // The first image after damage leaves the next start without remnants.
   const bool may_wait = newest_image_ < damaged_until_ && bytes_since_checkpoint_ < kMostToRedo;
-  if (is_long && !(may_wait && has_remnants())) return true;
+  if (is_long && !(may_wait && has_unsaved_remnants())) return true;
   if (images_are_wanted()) return true;
   bool low = journal_.free_files() <= kKeptFiles + 1;
   return low && (bytes_since_checkpoint_ > 0 || journal_.would_release(newest_image_) > 1);
 }
 
 // The next start finds them in rounds alone, which an image makes room of.
-bool ShardStore::has_remnants() const {
-  return std::any_of(table_.logs.begin(), table_.logs.end(),
+bool ShardStore::has_unsaved_remnants() const {
+  return !are_remnants_saved_ &&
+         std::any_of(table_.logs.begin(), table_.logs.end(),
                      [](const auto& entry) { return !entry.second.remnants.empty(); });
 }
 
@@ -240,7 +244,7 @@ bool ShardStore::images_are_wanted() const {
   bool may_wait =
       !sealed_ && !space_is_short() && reaper_.dropped_bytes() < kDroppedWorthACheckpoint;
   if (!may_wait && reaper_.waits_for_checkpoint(older_image_) &&
-      (newest_image_ >= damaged_until_ || space_is_short() || !has_remnants()))
+      (newest_image_ >= damaged_until_ || space_is_short() || !has_unsaved_remnants()))
     return true;
   if (lacks_journal()) return true;
   const bool is_suspect = suspect_until_ > older_image_ && !space_is_short();

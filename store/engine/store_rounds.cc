@@ -5,7 +5,6 @@
 #include "base/mark.h"
 #include "base/mutant.h"
 #include "store/engine/shard_store.h"
-#include "store/journal/end_record.h"
 
 namespace strandlog::store {
 namespace {
@@ -106,15 +105,6 @@ void ShardStore::add_summaries(RoundContent& content, const InFlight& flight) {
   }
 }
 
-Result<void> ShardStore::record_end() {
-  if (!wants_summaries_ || writing() || failed_) return {};
-  RoundHead head;
-  head.fixed.boot_epoch = boot_epoch_;
-  head.fixed.number = durable_;
-  summaries_.describe_all(head.items, durable_, older_image_);
-  return write_end_record(disk_, journal_.store(), std::move(head));
-}
-
 void ShardStore::on_direct_progress() {
   direct_.forget_ended();
   if (failed_ || !in_flight_ || direct_.has_abandoned_write()) return;
@@ -208,6 +198,7 @@ void ShardStore::finish_round(const DiskDone& done) {
     ReplicaLog& log = *table_.find(t.uid);
     if (!log.in_service()) continue;
     log.state().durable = std::max(log.state().durable, t.last);
+    recorder_.on_entries(log.state());
     if (log.unfiled_bytes() >= std::min(kPieceBytes, options_.segment_bytes / 2)) {
       ready_.insert(t.uid);
     }

@@ -76,6 +76,7 @@ void ShardStore::install(Uid uid, const LogStart& start, KeptConfiguration confi
   draft_.add({.kind = ItemKind::kConfiguration, .uid = uid, .first = configuration.index},
              configuration.value, table_.buffer);
   log.set_configuration(configuration.index, std::move(configuration.value));
+  recorder_.on_replica(uid, gathering());
   draft_.add({.kind = ItemKind::kProducers, .uid = uid, .first = start.index}, producers.encode(),
              table_.buffer);
   log.state().producers = std::move(producers);
@@ -89,7 +90,10 @@ void ShardStore::move_start(ReplicaLog& log, const LogStart& start) {
   uint64_t unfiled = log.unfiled_bytes();
   draft_.add({.kind = ItemKind::kTrim, .uid = uid, .first = start.index, .term = start.term},
              encode_trim_item(start), table_.buffer);
+  const Index oldest_configuration = log.state().configurations.front().index;
   log.trim(start);
+  if (log.state().configurations.front().index != oldest_configuration)
+    recorder_.on_replica(uid, gathering());
   appended_bytes_ -= unfiled - log.unfiled_bytes();
   note_deletion(uid);
   if (log.unfiled_bytes() == 0) ready_.erase(uid);

@@ -62,6 +62,7 @@ enum class ItemKind : uint8_t {
   kImageTail = 19,         ///< as kEntries: the end of the log of the kImageReplica before it
   kSummary = 20,           ///< a ReplicaSummary; see journal/replica_summaries.h
   kDigest = 21,            ///< a JournalDigest
+  kEnd = 22,               ///< only in the file END; see journal/end_record.h
 };
 
 constexpr bool belongs_to_image(ItemKind kind) {
@@ -70,7 +71,7 @@ constexpr bool belongs_to_image(ItemKind kind) {
 }
 /// It changes nothing, and only describes the state after its group commit.
 constexpr bool is_description(ItemKind kind) {
-  return kind == ItemKind::kSummary || kind == ItemKind::kDigest;
+  return kind == ItemKind::kSummary || kind == ItemKind::kDigest || kind == ItemKind::kEnd;
 }
 /// Its payload is stored entries, and its CRC is that of their headers.
 constexpr bool holds_entries(ItemKind kind) {

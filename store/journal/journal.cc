@@ -68,6 +68,7 @@ void Journal::adopt(const JournalScan& scan, const JournalEnd& end) {
     files_.push_back(std::move(file));
   }
   next_ = scan.highest.plus(1);
+  next_sequence_ = std::max(next_sequence_, scan.highest_sequence + 1);
   if (scan.files_in_use == 0) return;
   // The file used last goes on even when it holds nothing but a round that was cut: in any other
   // order of use that round would seem to come after the next one.
@@ -79,6 +80,11 @@ void Journal::adopt(const JournalScan& scan, const JournalEnd& end) {
   if (!goes_on || !end.header_is_sure || !is_right) {
     unsure_header_ = last.header;
     unsure_header_->file_bytes = last.bytes;
+  }
+  // Its header shows the loss until the boot commit is durable.
+  if (end.is_lost) {
+    unsure_header_.reset();
+    position_ = active_->bytes;
   }
   find_what_is_needed(scan, end.shown);
   put_aside(end.shown);

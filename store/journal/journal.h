@@ -51,6 +51,7 @@ struct JournalEnd {
   size_t file = 0;                          ///< in JournalScan::files
   uint64_t position = kJournalHeaderBytes;  ///< behind the last round
   bool header_is_sure = false;              ///< durable: a round before the last vouches for it
+  bool is_lost = false;                     ///< then it continues in a new file
   RoundNumber shown;                        ///< by a base image: rounds up to it are not needed
 };
 

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/codec.h"
+
 namespace strandlog::store {
 namespace {
 
@@ -30,7 +32,7 @@ Result<ScannedFile> open_file(Disk& disk, const std::string& path, const StoreId
 
 // A file of another store among its own: this journal is damaged, and whoever sets it aside keeps
 // that file, too. Without any of its own it is another store's journal.
-Result<std::vector<ScannedFile>> open_files(Disk& disk, const StoreId& store) {
+Result<std::vector<ScannedFile>> open_files(Disk& disk, const StoreId& store, bool skips_foreign) {
   std::vector<ScannedFile> files;
   std::optional<Error> foreign;
   ASSIGN(auto names, disk.list(kJournalDirectory));
@@ -46,7 +48,8 @@ Result<std::vector<ScannedFile>> open_files(Disk& disk, const StoreId& store) {
   }
   const auto is_own = [](const ScannedFile& file) { return file.header.has_value(); };
   const bool has_own = std::any_of(files.begin(), files.end(), is_own);
-  if (foreign) return Error{has_own ? Code::kCorruption : foreign->code, foreign->text};
+  if (foreign && !(skips_foreign && has_own))
+    return Error{has_own ? Code::kCorruption : foreign->code, foreign->text};
   std::stable_sort(files.begin(), files.end(), [](const ScannedFile& a, const ScannedFile& b) {
     if (a.header.has_value() != b.header.has_value()) return a.header.has_value();
     return a.header && a.header->sequence < b.header->sequence;
@@ -56,7 +59,8 @@ Result<std::vector<ScannedFile>> open_files(Disk& disk, const StoreId& store) {
 
 // Every head of the file's present use. Payload cannot imitate a head, so searching page by page
 // after damage finds real rounds only.
-Result<void> find_heads(Disk& disk, const ScannedFile& file, size_t number, RoundMap& rounds) {
+Result<void> find_heads(Disk& disk, const ScannedFile& file, size_t number, bool skips_doubles,
+                        RoundMap& rounds) {
   PageReader reader(disk, file.handle, file.bytes);
   uint64_t position = kJournalHeaderBytes;
   while (position + kPageBytes <= file.bytes) {
@@ -67,7 +71,8 @@ Result<void> find_heads(Disk& disk, const ScannedFile& file, size_t number, Roun
       position += kPageBytes;
       continue;
     }
-    if (!rounds.emplace(fixed->number, ScannedRound{*fixed, number, position}).second) {
+    if (!rounds.emplace(fixed->number, ScannedRound{*fixed, number, position}).second &&
+        !skips_doubles) {
       return Error{Code::kCorruption, "journal: group commit " +
                                           std::to_string(fixed->number.value) +
                                           " occurs twice, the second time in " + file.path};
@@ -81,7 +86,8 @@ Result<void> find_heads(Disk& disk, const ScannedFile& file, size_t number, Roun
 // in a row, of a later use than any whose header is there, were not torn: that header is damaged,
 // and with it everything would be forgotten that was promised since. The first ones may be damaged,
 // too: the search ends where an older use shows.
-Result<void> check_unused(Disk& disk, const ScannedFile& file, uint64_t newest_use) {
+Result<void> check_unused(Disk& disk, const ScannedFile& file, uint64_t newest_use,
+                          JournalScan& scan) {
   PageReader reader(disk, file.handle, file.bytes);
   std::optional<StrayHead> before;
   for (uint64_t position = kJournalHeaderBytes; position + kPageBytes <= file.bytes;) {
@@ -94,9 +100,10 @@ Result<void> check_unused(Disk& disk, const ScannedFile& file, uint64_t newest_u
     }
     if (head->file_sequence <= newest_use) break;
     if (before && before->salted == head->salted) {
-      return Error{
-          Code::kCorruption,
-          "journal: " + file.path + " holds the newest group commits and has lost its header"};
+      scan.lost_end = file.path + " holds the newest group commits and has lost its header";
+      if (head->file_sequence < kMaxNumber / 2)
+        scan.highest_sequence = std::max(scan.highest_sequence, head->file_sequence);
+      break;
     }
     before = head;
     position += head->total_bytes;
@@ -106,23 +113,23 @@ Result<void> check_unused(Disk& disk, const ScannedFile& file, uint64_t newest_u
 
 // A file has its length, durably, before its first round is written: no crash makes it shorter.
 // Only a page without a round, behind the last one, shows that none went with the rest.
-Result<void> check_newest(const JournalScan& scan, const RoundMap& rounds) {
+void check_newest(JournalScan& scan, const RoundMap& rounds) {
   const size_t number = scan.files_in_use - 1;
   const ScannedFile& file = scan.files[number];
   if (file.header->followed_by > file.header->sequence) {
-    return Error{Code::kCorruption,
-                 "journal: the file with the newest group commits, which followed " + file.path +
-                     ", is missing or has lost its header"};
+    scan.lost_end = "the file with the newest group commits, which followed " + file.path +
+                    ", is missing or has lost its header";
+    scan.highest_sequence = std::max(scan.highest_sequence, file.header->followed_by);
+    return;
   }
   uint64_t end = kJournalHeaderBytes;
   for (const auto& [name, round] : rounds) {
     if (round.file == number) end = std::max(end, round.position + round.fixed.total_bytes);
   }
-  if (file.bytes >= std::min(file.header->file_bytes, end + kPageBytes)) return {};
-  return Error{Code::kCorruption, "journal: " + file.path +
-                                      " holds the newest group commits and is truncated to " +
-                                      std::to_string(file.bytes) + " of its " +
-                                      std::to_string(file.header->file_bytes) + " bytes"};
+  if (file.bytes >= std::min(file.header->file_bytes, end + kPageBytes)) return;
+  scan.lost_end = file.path + " holds the newest group commits and is truncated to " +
+                  std::to_string(file.bytes) + " of its " +
+                  std::to_string(file.header->file_bytes) + " bytes";
 }
 
 // From the highest of the earlier heads back along `previous`. One lost head is bridged by the head
@@ -206,21 +213,21 @@ bool cross_hole(JournalScan& scan) {
   return true;
 }
 
-Result<JournalScan> scan_journal(Disk& disk, const StoreId& store) {
+Result<JournalScan> scan_journal(Disk& disk, const StoreId& store, bool is_for_export) {
   JournalScan scan;
-  ASSIGN(scan.files, open_files(disk, store));
+  ASSIGN(scan.files, open_files(disk, store, is_for_export));
   RoundMap rounds;
   uint64_t newest_use = 0;
   for (const ScannedFile& file : scan.files) {
     if (!file.header) {
-      TRY(check_unused(disk, file, newest_use));
+      TRY(check_unused(disk, file, newest_use, scan));
       continue;
     }
     newest_use = file.header->sequence;
-    TRY(find_heads(disk, file, scan.files_in_use, rounds));
+    TRY(find_heads(disk, file, scan.files_in_use, is_for_export, rounds));
     ++scan.files_in_use;
   }
-  if (scan.files_in_use > 0) TRY(check_newest(scan, rounds));
+  if (scan.files_in_use > 0) check_newest(scan, rounds);
   follow_chain(std::move(rounds), scan);
   return scan;
 }

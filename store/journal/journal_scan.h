@@ -43,12 +43,16 @@ struct JournalScan {
   bool reaches_first_round = false;  ///< chain.front() is the first round of the store's life, or
                                      ///< there is none
   RoundNumber highest;               ///< of any head seen, of rounds cut included
+  /// Why the newest group commits may be lost, as the files show it. Empty if they do not.
+  std::string lost_end;
+  uint64_t highest_sequence = 0;                ///< of any file that is known to have existed
   std::map<RoundNumber, ScannedRound> earlier;  ///< before the chain, if that reaches no further
 };
 
 /// Opens every file of the journal and finds all round heads, page by page where the chain of
 /// lengths breaks. Blocks. The handles stay open and belong to the caller.
-Result<JournalScan> scan_journal(Disk& disk, const StoreId& store);
+/// `is_for_export`: it skips the files of another store, and group commits that occur twice.
+Result<JournalScan> scan_journal(Disk& disk, const StoreId& store, bool is_for_export = false);
 
 /// Extends the chain back across the group commits that are missing before it. That gap may also be
 /// a reused file, so call it only if they are needed. False if the chain begins at the first one.

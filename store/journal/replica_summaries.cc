@@ -68,6 +68,7 @@ SummaryWriter::SummaryWriter(const std::map<Uid, ReplicaState>& replicas, RoundN
 
 void SummaryWriter::set(Uid uid, const ReplicaSummary& summary) {
   summaries_.set(uid, summary);
+  highest_term_ = std::max(highest_term_, summary.term);
   if (summary.life == Life::kDead) highest_dead_ = std::max(highest_dead_, uid);
 }
 
@@ -75,6 +76,7 @@ void SummaryWriter::describe(std::vector<Item>& items, RoundNumber number,
                              RoundNumber older_image) {
   const auto& all = summaries_.all();
   std::vector<Uid> uids(recent_.begin(), recent_.end());
+  const bool is_seal = items.size() == 1 && items.front().kind == ItemKind::kSeal;
   for (size_t i = 0; i < items.size(); ++i) {
     const Uid uid = items[i].uid;
     if (uid == Uid{} || belongs_to_image(items[i].kind)) continue;
@@ -86,7 +88,9 @@ void SummaryWriter::describe(std::vector<Item>& items, RoundNumber number,
   }
   std::vector<Uid> dead;
   auto next = all.upper_bound(last_in_turn_);
-  for (size_t i = 0; i < std::min(kInTurn, all.size()); ++i, ++next) {
+  const bool names_all = all.size() <= (is_seal ? kInSeal : kRecent + kInTurn);
+  const size_t in_turn = names_all ? all.size() : is_seal ? kInSeal - kRecent : kInTurn;
+  for (size_t i = 0; i < in_turn; ++i, ++next) {
     if (next == all.end()) next = all.begin();
     uids.push_back(last_in_turn_ = next->first);
     if (next->second.life == Life::kDead && std::ranges::count(recent_, next->first) == 0)
@@ -125,12 +129,16 @@ void SummaryWriter::describe(std::vector<Item>& items, std::vector<Uid> uids, Ro
       put_into(items.emplace_back(Item{.kind = ItemKind::kSummary, .uid = uid}), found->second);
   }
   older_image_ = std::max(older_image_, older_image);
-  items.push_back({.kind = ItemKind::kDigest,
-                   .first = Index{last_note_.value},
-                   .last = Index{older_image_.value},
-                   .vote = highest_dead_,
-                   .extra = summaries_.sum()});
+  items.push_back(digest());
   if (has_note(items)) last_note_ = number;
+}
+
+Item SummaryWriter::digest() const {
+  return {.kind = ItemKind::kDigest,
+          .first = Index{last_note_.value},
+          .last = Index{older_image_.value},
+          .vote = highest_dead_,
+          .extra = summaries_.sum()};
 }
 
 void SummaryWriter::skip(const std::vector<Item>& items, RoundNumber number) {

@@ -60,11 +60,15 @@ class SummaryWriter {
   void describe(std::vector<Item>& items, RoundNumber number, RoundNumber older_image);
   /// Describes every replica.
   void describe_all(std::vector<Item>& items, RoundNumber number, RoundNumber older_image);
+  /// As of the last group commit.
+  Item digest() const;
+  Term highest_term() const { return highest_term_; }
   /// For a group commit that gets no description.
   void skip(const std::vector<Item>& items, RoundNumber number);
 
  private:
   static constexpr size_t kRecent = 12, kInTurn = 12;
+  static constexpr size_t kInSeal = 48;  ///< its page has room for more
 
   void describe(std::vector<Item>& items, std::vector<Uid> uids, RoundNumber number,
                 RoundNumber older_image);
@@ -73,6 +77,7 @@ class SummaryWriter {
   std::deque<Uid> recent_;  ///< oldest first
   Uid last_in_turn_;
   Uid highest_dead_;
+  Term highest_term_;
   RoundNumber last_note_;
   RoundNumber older_image_;  ///< it does not fall when a start finds that checkpoint corrupt
 };

@@ -162,6 +162,7 @@ void ReplicaLog::advance(const EntryHeader& h, ByteView body) {
 // What it had answered for is there again. If a leader overwrites the end of it now, that was never
 // committed.
 void ReplicaLog::forget_cut() {
+  remnants.erase(remnants.begin(), remnants.upper_bound(state_.last));
   if (state_.is_short()) return;
   state_.had = {};
   remnants.clear();

@@ -101,6 +101,14 @@ class StateStore {
   virtual Result<void> flush() = 0;
   /// Begins to make it durable, without waiting and without saying when it is.
   virtual void start_flush() = 0;
+
+  /// A user has given up its tables here, and keeps them in memory until the store is reopened.
+  void note_abandoned(const Error& why) { abandoned_ = why.text; }
+  /// The reason for that; empty if no user has.
+  const std::string& abandoned() const { return abandoned_; }
+
+ private:
+  std::string abandoned_;
 };
 
 /// The bounds above, for those who implement it.

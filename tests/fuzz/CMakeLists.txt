@@ -15,7 +15,7 @@ set(link_sources copied_entries.cc fetched_batch.cc log_comparison.cc)
 list(TRANSFORM link_sources PREPEND ${PROJECT_SOURCE_DIR}/broker/link/)
 add_library(fuzz_entries STATIC
   batch.cc codecs.cc entries.cc entry.cc frames.cc journal.cc kafka.cc options.cc segment.cc
-  credentials.cc http_target.cc log_state.cc segment_reference.cc store_check.cc text.cc
+  credentials.cc http_target.cc log_state.cc segment_reference.cc side_files.cc store_check.cc text.cc
   archive.cc decoding.cc queue_state.cc ${queue_sources} source.cc ${link_sources}
   catalog_state.cc ${PROJECT_SOURCE_DIR}/broker/catalog/state_tables.cc
   ${PROJECT_SOURCE_DIR}/broker/catalog/ended_sessions.cc topic_file.cc
@@ -51,7 +51,7 @@ if(STRANDLOG_FUZZ)
   foreach(name frame request answer peer_message command catalog_row group_command founding_document
           configuration remembered_stores batch codecs entry journal segment options text kafka_request
           segment_reference http_target credentials log_state queue_state archive transaction_row catalog_state
-      avro protobuf registry source_response source_profile topic_file)
+      avro protobuf registry source_response source_profile topic_file side_files)
     add_executable(fuzz_${name} fuzz_main.cc)
     target_compile_definitions(fuzz_${name} PRIVATE STRANDLOG_FUZZ_TARGET="${name}")
     target_link_libraries(fuzz_${name} PRIVATE fuzz_entries -fsanitize=fuzzer)

@@ -35,7 +35,8 @@ const std::vector<Target>& targets() {
                                                {"source_response", feed_source_response},
                                                {"source_profile", feed_source_profile},
                                                {"topic_file", feed_topic_file},
-                                               {"segment_reference", feed_segment_reference}};
+                                               {"segment_reference", feed_segment_reference},
+                                               {"side_files", feed_side_files}};
   return kTargets;
 }
 

@@ -39,6 +39,7 @@ void feed_entry(ByteView input);              // entry.cc
 void feed_journal(ByteView input);            // journal.cc
 void feed_segment(ByteView input);            // segment.cc
 void feed_segment_reference(ByteView input);  // segment_reference.cc
+void feed_side_files(ByteView bytes);         // side_files.cc
 void feed_kafka_request(ByteView input);      // kafka.cc
 void feed_http_target(ByteView input);        // http_target.cc
 void feed_credentials(ByteView input);        // credentials.cc

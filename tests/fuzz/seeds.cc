@@ -100,6 +100,11 @@ void add_segment_references(std::vector<Seed>& seeds) {
   }
 }
 
+void add_side_files(std::vector<Seed>& seeds) {
+  for (const uint8_t older_image : {uint8_t{0}, uint8_t{20}})
+    seeds.push_back({"side_files", Bytes8{2, 6, 2, 1, 0, 6, 2, 2, 0, older_image}});
+}
+
 void add_http_targets(std::vector<Seed>& seeds) {
   for (const std::string text : {"/", "/api/v1/groups/a%2Fb", "/records?offset=5&limit=%31"})
     seeds.push_back({"http_target", Bytes8(text.begin(), text.end())});
@@ -311,6 +316,7 @@ std::vector<Seed> more_seeds() {
   add_journals(seeds);
   add_segments(seeds);
   add_segment_references(seeds);
+  add_side_files(seeds);
   add_packed_command(seeds);
   return seeds;
 }

@@ -99,6 +99,16 @@ inline void expect_intact_except(Rotten& opened, Model model, const std::set<uin
   expect_valid_logs(*opened.store);
 }
 
+/// Every replica assumes that it has promised anything (ADR 73).
+inline void expect_unknown_ends(const Rotten& opened) {
+  ASSERT_FALSE(opened.error) << opened.error->text;
+  EXPECT_FALSE(opened.store->replicas().empty());
+  for (const auto& [uid, state] : opened.store->replicas()) {
+    EXPECT_EQ(state.had, (LogEnd{state.term, kUnknownEnd}));
+    EXPECT_GE(state.term, Term{2'000'000});
+  }
+}
+
 // The log of `uid` ends before what is lost, and knows how far it went; all others are whole.
 inline void expect_cut(Rotten& opened, Model model, Uid uid, size_t kept, LogEnd had) {
   ASSERT_FALSE(opened.error) << opened.error->text;

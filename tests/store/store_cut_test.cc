@@ -72,7 +72,7 @@ TEST(StoreDamage, LeavesWhatIsWholeBehindIt) {
     ASSERT_FALSE(opened.error);
     EXPECT_EQ(opened.store->replicas().at(Uid{1}).last, Index{0});
     const Bytes remnant = opened.store->remnant(Uid{1}, Index{1}, 1u << 20);
-    auto run = verify_run(remnant, opened.store->replicas().at(Uid{1}).spec.group, Index{2});
+    auto run = verify_run(remnant, opened.store->replicas().at(Uid{1}).spec.group, Index{1});
     ASSERT_TRUE(run.ok()) << run.error().text;
     EXPECT_EQ(run->last, Index{was.entries.size()});
     EXPECT_TRUE(opened.store->remnant(Uid{1}, run->last.plus(1), 1).empty());
@@ -147,7 +147,7 @@ TEST(StoreDamage, OfTheFirstOfManyConfigurationsLeavesTheOneBeforeIt) {
 
 // Whoever leads would send what is behind the log's start, and neither the configurations nor the
 // producers of what is lost before it.
-TEST(StoreDamage, OfEntriesThatWereTrimmedSincePutsTheirReplicaOutOfService) {
+TEST(StoreDamage, OfEntriesThatWereTrimmedSinceTruncatesTheLogAndSkipsTheTrim) {
   FakeDisk disk;
   ModelledStore tested(disk, options());
   ASSERT_TRUE(tested.open(5).ok());
@@ -168,7 +168,11 @@ TEST(StoreDamage, OfEntriesThatWereTrimmedSincePutsTheirReplicaOutOfService) {
   Rotten opened(disk, path, {round.position});
 
   ASSERT_FALSE(opened.error);
-  EXPECT_EQ(opened.faulty(), std::set<uint64_t>{1});
+  EXPECT_EQ(opened.faulty(), std::set<uint64_t>{});
+  const ReplicaState& state = opened.store->replicas().at(Uid{1});
+  EXPECT_EQ(state.start.index, Index{});
+  EXPECT_EQ(state.last, Index{5});
+  EXPECT_EQ(state.had, (LogEnd{Term{1}, Index{20}}));
 }
 
 // Once a start has cut a log, what comes then stays there, and does not end what had been promised.

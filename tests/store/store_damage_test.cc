@@ -120,14 +120,13 @@ TEST(StoreDamage, OfABodyIsKnownForEver) {
   EXPECT_EQ(std::get<ReadDone>(events[0]).result->last, Index{1});
 }
 
-TEST(StoreDamage, OfTwoHeadsInARowRefusesTheStore) {
+TEST(StoreDamage, OfTwoHeadsInARowWithoutSummariesLeavesEveryEndUnknown) {
   FiveRounds written;
   std::string path;
   ScannedRound all = round_of(written.disk, written.all, &path);
   ScannedRound second = round_of(written.disk, written.second, &path);
   Rotten opened(written.disk, path, {all.position, second.position});
-  ASSERT_TRUE(opened.error);
-  EXPECT_EQ(opened.error->code, Code::kCorruption);
+  expect_unknown_ends(opened);
 }
 
 TEST(StoreDamage, OfANoteRefusesTheStore) {
@@ -220,8 +219,8 @@ TEST(StoreDamage, AJournalThatEndsAtAnyByteOfItsLastTwoRoundsIsNotTrusted) {
   for (uint64_t size = before.position; size <= last.position + last.fixed.total_bytes; ++size) {
     written.disk.put(path, ByteView(whole).first(size));
     Rotten opened(written.disk, path, {});
-    ASSERT_TRUE(opened.error) << "cut at byte " << size;
-    ASSERT_EQ(opened.error->code, Code::kCorruption);
+    expect_unknown_ends(opened);
+    ASSERT_FALSE(HasFailure()) << "cut at byte " << size;
   }
 }
 
@@ -322,9 +321,7 @@ TEST(StoreForgery, ARoundThatLeadsBackToItselfEndsTheSearch) {
                          [&](RoundHead& head) { head.fixed.before_previous = head.fixed.number; });
   std::string path;
   ScannedRound lost = round_of(written.disk, written.second, &path);
-  Rotten opened(disk, path, {lost.position});
-  ASSERT_TRUE(opened.error);
-  EXPECT_EQ(opened.error->code, Code::kCorruption);
+  expect_unknown_ends(Rotten(disk, path, {lost.position}));
 }
 
 TEST(StoreForgery, EntriesThatAreNotThereAreMissed) {
@@ -397,10 +394,7 @@ TEST(StoreDamage, OfTheNewestFileThatIsGoneIsNoticedAlsoWhenItBeganBeforeACrash)
 
   disk.erase(newest());
 
-  Dice random(7);
-  const auto opened = Store::open(options(), disk, random, test_store_id());
-  ASSERT_FALSE(opened.ok());
-  EXPECT_EQ(opened.error().code, Code::kCorruption);
+  expect_unknown_ends(Rotten(disk, "", {}));
 }
 
 // In the place of any of them: whoever sets the store aside keeps that file, too.

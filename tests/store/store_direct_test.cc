@@ -233,7 +233,7 @@ TEST_F(DirectWrite, WhoseReferenceIsLostIsReadBackThroughTheNextOne) {
   }
 }
 
-TEST_F(DirectWrite, WhoseLastReferenceIsLostTruncatesTheLog) {
+TEST_F(DirectWrite, WhoseLastReferenceIsLostIsFoundInItsSegment) {
   commit_large();
   const uint64_t lost = commit_large();
   tested_.append(2, Term{1}, 300);
@@ -243,7 +243,7 @@ TEST_F(DirectWrite, WhoseLastReferenceIsLostTruncatesTheLog) {
 
   Rotten opened(disk_, path, {round.position + 20});
 
-  expect_cut(opened, tested_.model, Uid{1}, 1, {Term{1}, Index{2}});
+  expect_intact_except(opened, tested_.model, {});
 }
 
 TEST_F(DirectWrite, ThatIsLostInJournalAndSegmentTruncatesTheLog) {

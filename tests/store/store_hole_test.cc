@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "store/engine/inspect.h"
+#include "store/journal/end_record.h"
 #include "tests/store/rotten_journal.h"
 
 namespace strandlog::store {
@@ -18,6 +19,22 @@ void zero(FakeDisk& disk, const std::string& path, uint64_t position, uint64_t b
   std::ranges::fill(
       std::span(content).subspan(position, std::min(bytes, content.size() - position)), 0);
   disk.put(path, content);
+}
+
+bool has_unknown_end(const Rotten& opened, uint64_t uid) {
+  const ReplicaState& state = opened.store->replicas().at(Uid{uid});
+  return state.had == LogEnd{state.term, kUnknownEnd} && state.term >= Term{2'000'000} &&
+         state.vote == Uid{uid};
+}
+
+/// The indexes of the entries that `log cat` would print.
+std::vector<uint64_t> exported_from(FakeDisk disk) {
+  std::vector<uint64_t> indexes;
+  const auto inspected = inspect(disk, test_store_id(), [&](const InspectedEntry& one) {
+    indexes.push_back(one.entry.header.index.value);
+  });
+  EXPECT_FALSE(inspected.value().sound());
+  return indexes;
 }
 
 class StoreHoles : public testing::Test {
@@ -47,6 +64,18 @@ class StoreHoles : public testing::Test {
       zero(damaged, path, round.position, round.fixed.total_bytes);
     }
     return damaged;
+  }
+
+  FakeDisk without_copy(uint64_t first, uint64_t last) {
+    FakeDisk damaged = without(first, last);
+    damaged.end_process(0);
+    damaged.erase("METADATA");
+    return damaged;
+  }
+  void record_progress() {
+    for (int i = 0; i < 10; ++i) tested_.poll();
+    tested_.store().record_progress();
+    for (int i = 0; i < 10; ++i) tested_.poll();
   }
 
   FakeDisk disk_;
@@ -105,7 +134,7 @@ TEST_F(StoreHoles, CannotReviveAReplicaOrHideOne) {
   const uint64_t last = commit();
   append(2);
 
-  const Rotten opened(without(first, last), "", {});
+  const Rotten opened(without_copy(first, last), "", {});
 
   ASSERT_FALSE(opened.error);
   EXPECT_EQ(opened.store->replicas().at(Uid{1}).life, Life::kDead);
@@ -113,13 +142,16 @@ TEST_F(StoreHoles, CannotReviveAReplicaOrHideOne) {
   EXPECT_TRUE(opened.store->may_have_died(Uid{4}));
 }
 
-TEST_F(StoreHoles, AreRefusedUntilEveryChangedReplicaIsNamedAgain) {
+TEST_F(StoreHoles, LeaveAnEndUnknownUntilItsReplicaIsNamedAgain) {
   constexpr uint64_t kReplicas = 100;
   start(kReplicas);
   for (uint64_t uid = 1; uid <= kReplicas; ++uid) tested_.hard_state(uid, Term{1}, Uid{9});
   const uint64_t first = commit(), last = append(1, Term{1});
   append(1, Term{1});
-  EXPECT_TRUE(Rotten(without(first, last), "", {}).error);
+  const Rotten early(without(first, last), "", {});
+  EXPECT_FALSE(has_unknown_end(early, 1));
+  for (const auto& [uid, state] : early.store->replicas())
+    EXPECT_TRUE(state.vote == Uid{9} || has_unknown_end(early, uid.value)) << uid.value;
 
   for (int i = 0; i < 10; ++i) append(1, Term{1});
   const Rotten opened(without(first, last), "", {});
@@ -171,35 +203,145 @@ TEST_F(StoreHoles, KeepTheirRemnantsWhileAnotherLogIsTrimmed) {
   reopened.submit();
   for (int i = 0; i < 5000; ++i) reopened.poll();
 
-  EXPECT_GT(reopened.store().figures().dropped_bytes, 0U);
+  EXPECT_GE(reopened.store().figures().checkpoints, 2U);
   reopened.close();
   ASSERT_TRUE(reopened.open(7).ok());
   EXPECT_FALSE(reopened.store().remnant(Uid{1}, Index{1}, 1).empty());
 }
 
-TEST_F(StoreHoles, AreRefusedIfTheyHideANote) {
+TEST_F(StoreHoles, AreRefusedIfTheyHideANoteWithoutACopy) {
   start(1);
   tested_.note("note0", "fenced");
   const uint64_t first = commit(), last = append(1);
   append(1);
+  record_progress();
 
-  EXPECT_TRUE(Rotten(without(first, last), "", {}).error);
+  EXPECT_TRUE(Rotten(without_copy(first, last), "", {}).error);
+  for (const uint64_t end : {first, last})
+    EXPECT_EQ(Rotten(without(first, end), "", {}).store->note("note0").text(), "fenced");
 }
 
-TEST_F(StoreHoles, OfAnOlderFormatAreRefusedButExported) {
+TEST_F(StoreHoles, OverACreationKeepTheReplicaAndItsLaterEntries) {
+  start(1);
+  tested_.make(2);
+  const uint64_t first = commit(), last = append(2);
+  append(2);
+
+  Rotten opened(without(first, last), "", {});
+
+  expect_cut(opened, tested_.model, Uid{2}, 0, {Term{}, Index{2}});
+  EXPECT_EQ(opened.store->replicas().at(Uid{2}).spec, test_spec(2));
+  EXPECT_EQ(exported_from(without(first, last)), std::vector<uint64_t>{2});
+}
+
+TEST_F(StoreHoles, OfAnOlderFormatLeaveEveryEndUnknown) {
   start(2, false);
   append(1);
   const uint64_t first = append(2), last = append(2);
   append(2);
   append(1);
-  FakeDisk damaged = without(first, last);
 
-  const Inspection inspected = inspect(damaged, test_store_id()).value();
+  const Rotten opened(without(first, last), "", {});
 
-  EXPECT_FALSE(inspected.is_replayable);
-  ASSERT_EQ(inspected.replicas.size(), 2U);
-  EXPECT_EQ(inspected.replicas[0].batches, 2U);
-  EXPECT_EQ(inspected.replicas[1].batches, 1U);
+  ASSERT_FALSE(opened.error);
+  EXPECT_TRUE(has_unknown_end(opened, 1) && has_unknown_end(opened, 2));
+  EXPECT_EQ(exported_from(without(first, last)), (std::vector<uint64_t>{1, 2, 3}));
+}
+
+TEST_F(StoreHoles, AtTheEndAfterACrashLeaveEveryEndUnknownForLaterStartsToo) {
+  start(2);
+  append(1);
+  tested_.hard_state(2, Term{5'000'000}, Uid{7});
+  const uint64_t first = commit();
+  record_progress();
+  FakeDisk damaged = without(first, append(1));
+
+  for (int start = 0; start < 3; ++start) {
+    const Rotten opened(damaged, "", {});
+    ASSERT_FALSE(opened.error) << start;
+    EXPECT_TRUE(has_unknown_end(opened, 1) && has_unknown_end(opened, 2));
+    EXPECT_EQ(opened.store->replicas().at(Uid{2}).term, Term{7'000'000});
+    damaged = opened.disk;
+  }
+}
+
+TEST_F(StoreHoles, AreNotClosedByTheRecordOfAnEarlierCleanStop) {
+  start(1);
+  const uint64_t first = append(1);
+  ASSERT_TRUE(tested_.store().record_end().ok());
+  tested_.close();
+  ASSERT_TRUE(tested_.open(6).ok());
+  append(1);
+  FakeDisk damaged = disk_;
+  std::string path;
+  const uint64_t position = round_of(disk_, first - 1, &path).position;
+  zero(damaged, path, position + kPageBytes, UINT64_MAX);
+
+  EXPECT_TRUE(has_unknown_end(Rotten(damaged, "", {}), 1));
+}
+
+TEST_F(StoreHoles, InAFileHeaderCostNoEntry) {
+  start(1);
+  for (int i = 0; i < 3; ++i) append(1);
+  record_progress();
+  FakeDisk damaged = disk_;
+  zero(damaged, "journal/00000001.jnl", 0, kJournalHeaderBytes);
+
+  const Rotten opened(damaged, "", {});
+
+  ASSERT_FALSE(opened.error);
+  const Bytes remnant = opened.store->remnant(Uid{1}, Index{1}, 1U << 20);
+  EXPECT_EQ(verify_run(remnant, test_spec(1).group, Index{1}).value().last, Index{3});
+  EXPECT_EQ(exported_from(damaged), (std::vector<uint64_t>{1, 2, 3}));
+}
+
+TEST(StoreWithoutJournal, ReadsItsLogsFromTheirSegments) {
+  FakeDisk disk;
+  ModelledStore tested(disk, tiny_files());
+  ASSERT_TRUE(tested.open(5).ok());
+  tested.store().enable_summaries();
+  tested.make(1);
+  for (int i = 0; i < 200; ++i) {
+    tested.append(1, Term{1}, 3000);
+    if (i == 150) tested.trim(1, 40);
+    tested.submit();
+    ASSERT_TRUE(tested.drain());
+  }
+  tested.store().write_to_segment(Uid{1});
+  for (int i = 0; i < 500; ++i) tested.poll();
+  ASSERT_GE(tested.store().figures().checkpoints, 2U);
+  ASSERT_TRUE(tested.store().record_end().ok());
+  const std::vector<uint8_t> entries =
+      read_all(tested.store(), tested.store().replicas().at(Uid{1})).value();
+  tested.close();
+  for (const std::string& path : disk.files()) {
+    if (path.ends_with(".jnl")) disk.erase(path);
+  }
+
+  for (uint64_t start = 0; start < 3; ++start) {
+    ASSERT_TRUE(tested.open(6 + start).ok());
+    const ReplicaState& state = tested.store().replicas().at(Uid{1});
+    EXPECT_FALSE(state.is_short() || state.fault);
+    const std::vector<uint8_t> found = read_all(tested.store(), state).value();
+    ASSERT_GE(found.size(), entries.size());
+    EXPECT_TRUE(std::equal(entries.rbegin(), entries.rend(), found.rbegin()));
+    if (tested.store().dirty()) tested.submit();
+    ASSERT_TRUE(tested.settle());
+    tested.close();
+  }
+}
+
+TEST_F(StoreHoles, RecordingTheEndFlushesNothing) {
+  start(1);
+  record_progress();
+  append(1);
+  const uint64_t before = disk_.figures().flushes;
+
+  const uint64_t last = append(1);
+  record_progress();
+
+  EXPECT_EQ(disk_.figures().flushes, before + 1);
+  EXPECT_EQ(read_end_record(disk_, test_store_id()).value()->head.fixed.number.value, last);
 }
 
 TEST_F(StoreHoles, AtTheEndAreFoundAfterACleanStopAndRemembered) {
@@ -243,9 +385,8 @@ void change_at_random(ModelledStore& tested, Dice& dice) {
   }
 }
 
-// Either the store is refused, or no replica in service has forgotten a vote or an acknowledgement.
+// At every page, no replica in service has forgotten a vote or an acknowledgement.
 TEST(StoreHoleSweep, NoReplicaForgetsAPromise) {
-  size_t opened_stores = 0, holes = 0;
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     FakeDisk disk;
     StoreOptions small = tiny_files();
@@ -262,9 +403,16 @@ TEST(StoreHoleSweep, NoReplicaForgetsAPromise) {
       ASSERT_TRUE(tested.drain());
     }
     ASSERT_TRUE(tested.settle());
-    ASSERT_TRUE(tested.store().record_end().ok());
+    const bool has_crashed = seed % 3 == 0;
+    for (int i = 0; i < 10; ++i) tested.poll();
+    tested.store().record_progress();
+    tested.poll();
+    if (!has_crashed) {
+      ASSERT_TRUE(tested.store().record_end().ok());
+    }
+    disk.end_process(0);
     for (const std::string& path : disk.files()) {
-      if (!path.ends_with(".jnl")) continue;
+      if (path.ends_with(".seg")) continue;
       const uint64_t size = disk.bytes_of(path).size();
       for (uint64_t at = 0; at < size; at += kPageBytes) {
         for (const uint64_t bytes : {4096U, 8192U, 65536U}) {
@@ -273,13 +421,11 @@ TEST(StoreHoleSweep, NoReplicaForgetsAPromise) {
           FakeDisk damaged = disk;
           zero(damaged, path, at, bytes);
           const auto store = Store::open(small, damaged, dice, test_store_id());
-          ++holes;
-          if (!store.ok()) continue;
-          ++opened_stores;
+          ASSERT_TRUE(store.ok()) << store.error().text;
           for (const auto& [uid, was] : tested.model.replicas) {
             const ReplicaState& state = (*store)->replicas().at(uid);
             if (state.fault) continue;
-            ASSERT_EQ(state.term, was.term);
+            ASSERT_TRUE(state.term == was.term || (has_crashed && state.term > was.term));
             ASSERT_TRUE(state.vote == was.vote || state.vote == uid);
             ASSERT_GE(std::max(state.end(), state.had), end_of(was));
           }
@@ -287,7 +433,6 @@ TEST(StoreHoleSweep, NoReplicaForgetsAPromise) {
       }
     }
   }
-  EXPECT_GT(opened_stores, holes * 9 / 10) << "of " << holes;
 }
 
 }  // namespace

@@ -1,0 +1,152 @@
+#include "store/engine/remnants.h"
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include "base/crc32c.h"
+#include "base/endian.h"
+#include "store/journal/side_file.h"
+
+namespace strandlog::store {
+namespace {
+
+constexpr size_t kEntryCrcAt = 8;
+
+/// A CRC is linear. So the difference between a header's CRC and the one that it would have in the
+/// nil group depends only on its group, and finds that among any number of them.
+uint32_t group_key_of(ByteView header) {
+  std::array<uint8_t, sizeof(GroupId::bytes) + kEntryHeaderBytes> covered{};
+  uint8_t* copy = covered.data() + sizeof(GroupId::bytes);
+  std::ranges::copy(header.first(kEntryHeaderBytes), copy);
+  store_le<uint32_t>(copy + kEntryCrcAt, 0);
+  return crc32c(covered) ^ load_le<uint32_t>(header.data() + kEntryCrcAt);
+}
+
+EntryHeader header_of_remnant(const ReplicaLog& log, const Bytes& entry) {
+  return decode_entry_header(entry, log.state().spec.group).value();
+}
+
+/// Calls `take` where an entry may begin. It returns how many bytes it has taken.
+template <class Take>
+void for_each_possible_entry(ByteView bytes, const Take& take) {
+  constexpr uint8_t kFirstByte = EntryHeader::kMagic & 0xff;
+  while (true) {
+    bytes = {std::ranges::find(bytes, kFirstByte), bytes.end()};
+    if (bytes.size() < kEntryHeaderBytes) return;
+    const bool has_magic = load_le<uint16_t>(bytes.data()) == EntryHeader::kMagic;
+    bytes = bytes.subspan(std::max<size_t>(has_magic ? take(bytes) : 0, 1));
+  }
+}
+
+}  // namespace
+
+RemnantFinder::RemnantFinder(ReplicaTable& table) {
+  for (auto& [uid, log] : table.logs) {
+    if (!log.in_service() || !log.state().is_short()) continue;
+    std::array<uint8_t, kEntryHeaderBytes> header{};
+    encode_entry_header({}, log.state().spec.group, header);
+    by_key_.emplace(group_key_of(header), &log);
+  }
+}
+
+void RemnantFinder::search(ByteView bytes) {
+  for_each_possible_entry(bytes, [this](ByteView rest) {
+    size_t taken = 0;
+    for (auto [at, end] = by_key_.equal_range(group_key_of(rest)); at != end; ++at) {
+      const auto entry = decode_entry(rest, at->second->state().spec.group);
+      if (!entry.ok()) continue;
+      add_remnant(*at->second, *entry);
+      taken = entry->whole.size();
+    }
+    return taken;
+  });
+}
+
+bool add_remnant(ReplicaLog& log, const EntryView& entry) {
+  const ReplicaState& state = log.state();
+  const EntryHeader& header = entry.header;
+  if (!state.is_short() || header.index <= state.last || header.index > state.had.last ||
+      header.term < state.end().term || header.term > state.had.term ||
+      header.base_offset < state.next_offset)
+    return false;
+  auto next = log.remnants.lower_bound(header.index);
+  if (next != log.remnants.begin() &&
+      header_of_remnant(log, std::prev(next)->second).term > header.term)
+    return false;
+  if (next != log.remnants.end()) {
+    const EntryHeader after = header_of_remnant(log, next->second);
+    if (after.index == header.index
+            ? after.term >= header.term
+            : after.term >= header.term && after.base_offset < header.next_offset())
+      return false;
+  }
+  // A leader of this term has replaced the later entries of earlier terms.
+  while (next != log.remnants.end() && header_of_remnant(log, next->second).term < header.term)
+    next = log.remnants.erase(next);
+  log.remnants.emplace_hint(next, header.index, Bytes::copy(entry.whole));
+  return true;
+}
+
+std::vector<DamagedEntries> missing_entries_of(const ReplicaLog& log, size_t most) {
+  const ReplicaState& state = log.state();
+  std::vector<DamagedEntries> gaps;
+  if (!state.is_short()) return gaps;
+  Index first = state.last.plus(1);
+  for (auto at = log.remnants.lower_bound(first); at != log.remnants.end(); ++at) {
+    const EntryHeader header = header_of_remnant(log, at->second);
+    const bool is_other_branch =
+        at->first == state.last.plus(1) && header.chain != chain_after(state.chain, header);
+    if (is_other_branch) break;
+    if (at->first > first) gaps.push_back({first, at->first, header.base_offset});
+    if (gaps.size() >= most) return gaps;
+    first = at->first.plus(1);
+  }
+  if (first <= state.had.last) gaps.push_back({first, state.had.last.plus(1), {}});
+  return gaps;
+}
+
+std::optional<LogStart> start_among_remnants_of(const ReplicaLog& log) {
+  const ReplicaState& state = log.state();
+  std::optional<LogStart> start;
+  Index before_run = state.last;
+  Index last = state.last;
+  for (auto at = log.remnants.upper_bound(state.last); at != log.remnants.end(); ++at) {
+    if (at->first != std::exchange(last, at->first).plus(1)) before_run = at->first.previous();
+    if (header_of_remnant(log, at->second).kind != EntryKind::kTrim) continue;
+    const auto trim = decode_trim_entry(at->first, at->second.view().subspan(kEntryHeaderBytes));
+    if (trim.ok() && before_run > state.last && trim->start.index >= before_run)
+      start = trim->start;
+  }
+  return start;
+}
+
+Result<void> save_remnants(Disk& disk, const ReplicaTable& table) {
+  ASSIGN(const Bytes saved, read_whole_file(disk, kRemnantsFile));
+  std::set<std::string_view> known;
+  const auto text_of = [](ByteView entry) {
+    return std::string_view(reinterpret_cast<const char*>(entry.data()), kEntryHeaderBytes);
+  };
+  for_each_possible_entry(saved, [&](ByteView rest) -> size_t {
+    const size_t bytes = kEntryHeaderBytes + load_le<uint32_t>(rest.data() + kEntryAtBodyBytes);
+    if (bytes > rest.size() || !crc_of_headers(rest.first(bytes))) return 0;
+    known.insert(text_of(rest));
+    return bytes;
+  });
+  std::vector<ByteView> unsaved;
+  size_t bytes = 0;
+  for (const auto& [uid, log] : table.logs) {
+    for (const auto& [index, entry] : log.remnants) {
+      if (!known.contains(text_of(entry))) bytes += unsaved.emplace_back(entry).size();
+    }
+  }
+  if (bytes == 0) return {};
+  Pages memory(page_up(bytes));
+  const MutableByteView pages = memory.view().first(page_up(bytes));
+  auto at = pages.begin();
+  for (const ByteView entry : unsaved) at = std::ranges::copy(entry, at).out;
+  std::fill(at, pages.end(), 0);
+  return write_side_file(disk, kRemnantsFile, page_up(saved.size()), pages);
+}
+
+}  // namespace strandlog::store

@@ -1,0 +1,37 @@
+// Remnants: the intact entries of a truncated log that lie beyond a gap.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "base/env.h"
+#include "store/memory/replica_table.h"
+
+namespace strandlog::store {
+
+constexpr const char* kRemnantsFile = "REMNANTS";
+
+/// Finds entries by their checksums in bytes whose structure is lost, and gives each one to the
+/// truncated log that lacks it.
+class RemnantFinder {
+ public:
+  explicit RemnantFinder(ReplicaTable& table);
+  bool has_truncated_logs() const { return !by_key_.empty(); }
+  void search(ByteView bytes);
+
+ private:
+  std::multimap<uint32_t, ReplicaLog*> by_key_;
+};
+
+/// Keeps the entry if the log lacks it and it fits between its neighbors. Of two entries with one
+/// index, the later term counts.
+bool add_remnant(ReplicaLog& log, const EntryView& entry);
+/// As the functions of Store.
+std::vector<DamagedEntries> missing_entries_of(const ReplicaLog& log, size_t most);
+std::optional<LogStart> start_among_remnants_of(const ReplicaLog& log);
+
+/// Appends the remnants that the file does not have yet, so that they outlast the journal. Blocks.
+Result<void> save_remnants(Disk& disk, const ReplicaTable& table);
+
+}  // namespace strandlog::store
