@@ -20,6 +20,7 @@ namespace {
 constexpr int64_t kStopPatienceMs = 3000;
 constexpr int64_t kSealPatienceMs = 500;       // the last of them
 constexpr int64_t kRescuePatienceMs = 30'000;  // more, where all that is stored is at stake
+constexpr int64_t kRecordProgressMs = 1000;
 constexpr size_t kMostFaultyTold = 1000;
 }  // namespace
 
@@ -84,14 +85,19 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
     return Error{Code::kCorruption, "the bootstrap document in the journal cannot be read"};
   }
   TRY(shard->listeners_->gate.restore());
+  if (!store.journal_damage().empty())
+    shard->reporter_.tell(events::kJournalCorrupt, {kv("why", store.journal_damage())});
   for (const auto& [uid, state] : store.replicas()) {
     if (state.life == store::Life::kDead) continue;
     shard->replicas_.open(uid, state.life == store::Life::kLive);
     if (state.fault) {
       shard->reporter_.tell_of(uid, events::kReplicaFaulty, {kv("why", *state.fault)});
     } else if (state.is_short()) {
-      shard->reporter_.tell_of(uid, events::kLogCut,
-                               {kv("ends", state.last), kv("ended", state.had.last)});
+      const bool is_known = state.had.last != store::kUnknownEnd;
+      shard->reporter_.tell_of(
+          uid, events::kLogCut,
+          {kv("ends", state.last),
+           kv("ended", is_known ? std::to_string(state.had.last.value) : "unknown")});
     }
   }
   if (config.is_unverified_copy && !shard->replicas_.all().empty()) {
@@ -113,6 +119,7 @@ void Shard::run_once() {
   turn_.now = clock_.now();  // read once: time stands still inside a turn
   turn_.own_wall_ms = clock_.wall_ms();
   update_cluster_time(turn_, catalog_, config_);
+  replicas_.set_append_time(turn_.append_ms());
   if (is_sealing_) return seal();
   receive();
   finish_disk();
@@ -210,7 +217,13 @@ void Shard::on_damage(const store::EntriesDamaged& event) {
   Replica* replica = replicas_.find(event.uid);
   const Index first = event.entries.first;
   const bool serves = replica && replica->group;
-  const bool has_heir = serves && !health_.behind_lost(*replica, first);
+  const auto is_elsewhere = [&] {
+    return std::ranges::any_of(replica->group->status().peers,
+                               [&](const auto& peer) { return peer.match >= first; });
+  };
+  const bool is_irreplaceable =
+      serves && first > replica->commit && replica->has_forced(first) && !is_elsewhere();
+  const bool has_heir = serves && !is_irreplaceable && !health_.behind_lost(*replica, first);
   // Who is made anew lacks it, too, and has all the rest.
   const bool is_one = event.entries.end == first.plus(1) && !event.is_unreadable;
   if (serves && is_one && health_.is_rotten_everywhere(*replica, first)) {
@@ -225,6 +238,13 @@ void Shard::tick() {
   // read before anybody's silence is held against them.
   bool is_due = turn_.now >= next_tick_;
   if (is_due) next_tick_ = turn_.now.plus_ms(config_.tick_ms);
+  if (is_due && turn_.now >= next_progress_record_ && !stop_deadline_) {
+    next_progress_record_ = turn_.now.plus_ms(kRecordProgressMs);
+    store_.record_progress();
+    if (store_.figures().is_end_unrecorded != 0)
+      conditions().raise(condition_kind("journal-end-unrecorded"),
+                         "cannot write END or METADATA, so a corrupt journal could go unnoticed");
+  }
   if (!broker_state_.outcast.empty()) return;  // it campaigns for nothing and reports nothing
   const auto& timed = broker_state_.is_below_floor ? catalog_services_ : services_;
   if (is_due) {

@@ -92,6 +92,10 @@ class Shard {
   Conditions& conditions() { return reporter_.conditions(); }
   /// For figures of the process that `status` shows beside the shard's own.
   void set_counter(const std::string& name, uint64_t value) { metrics_.counters[name] = value; }
+  /// So that nothing advises a new cluster in its place.
+  void set_quarantined_cluster(const ClusterId& cluster) {
+    broker_state_.quarantined_cluster = cluster;
+  }
   /// For `restore plan`.
   void add_quarantined(const GroupId& group, wire::QuarantinedLog log) {
     broker_state_.quarantined[group] = std::move(log);
@@ -183,6 +187,7 @@ class Shard {
   Histogram& journal_write_us_ = metrics_.histograms[kJournalWriteHistogram];
   std::vector<NetEvent> net_events_;
   std::vector<store::StoreEvent> store_events_;
+  Time next_progress_record_;
   Time next_tick_;
   std::optional<Time> stop_deadline_;
   bool is_sealing_ = false;    ///< the last thing before it stops

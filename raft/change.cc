@@ -130,8 +130,11 @@ void Group::Impl::go_on_with(const std::vector<Member>& left) {
   if (in_lease() || is_so || std::none_of(left.begin(), left.end(), is_self)) {
     return;
   }
-  memberships_.go_on_with(left);
-  had_ = {};
+  begin_forced_election(left);
+}
+
+void Group::Impl::begin_forced_election(std::vector<Member> voters) {
+  memberships_.go_on_with(std::move(voters));
   become_follower(term(), Uid{});  // a campaign counts other votes than it began with
   hurry_timer();
 }
@@ -146,11 +149,9 @@ void Group::Impl::continue_alone() {
   hurry_timer();
 }
 
-void Group::Impl::give_up_missing_entries() {
-  if (log_.end() >= had_ || in_lease() || !is_sole_voter()) return;
-  memberships_.go_on_with(membership().voters);
-  had_ = {};
-  become_follower(term(), Uid{});
+void Group::Impl::give_up_missing_entries(const std::vector<Member>& all) {
+  if (in_lease() || memberships_.is_reduced() || (all.size() == 1 && log_.end() >= had_)) return;
+  if (std::ranges::count(all, self(), &Member::uid) > 0) begin_forced_election(all);
 }
 
 void Group::Impl::tell_gone(const Message& request) {

@@ -68,6 +68,7 @@ void Group::Impl::tick_election(const Liveness& liveness) {
 // Where a voter is dead, the two that followed it may each vote for themselves: the term is lost,
 // and no answer will come that says so. Whose shorter wait ends first gets the next one.
 void Group::Impl::tick_candidate(Candidate& candidate, const Liveness& liveness) {
+  if (candidate.has_won) return;
   const auto answered = [&](const Member& member) {
     return !membership().is_voter(member.uid) || candidate.ballot.contains(member.uid) ||
            (member.uid != self() && !liveness.alive(member.broker));
@@ -85,7 +86,7 @@ void Group::Impl::campaign(bool transfer) {
   restart_timer();
   if (!active_ || removed_ || !memberships_.may_lead(self(), commit_)) return;
   // The others may have committed what is missing.
-  if (log_.end() < had_) return become_follower(term(), Uid{});
+  if (log_.end() < had_ && !is_forced()) return become_follower(term(), Uid{});
   if (!membership().is_voter(self())) mark<"raft 11: who removed itself campaigns once more">();
   if (transfer) return start_election(true);
   if (is_mutant(Mutant::kNoPreVoteNoCheckQuorum)) return start_election(false);
@@ -94,8 +95,7 @@ void Group::Impl::campaign(bool transfer) {
 
 void Group::Impl::start_pre_vote() {
   role_ = PreCandidate{.ballot = {{self(), 1}}};
-  request_votes(
-      {.pre = true, .transfer = false, .last = log_.last(), .last_term = log_.last_term()});
+  request_votes(true, false);
   decide();
 }
 
@@ -112,11 +112,19 @@ void Group::Impl::start_election(bool transfer) {
   const uint64_t skipped = membership().awaits_voter ? kMoreThanInAMoment : kMoreThanWereLost;
   set_hard({term().plus(memberships_.is_reduced() ? skipped : 1), self()});
   role_ = Candidate{.ballot = {}, .transfer = transfer};
-  request_votes(
-      {.pre = false, .transfer = transfer, .last = log_.last(), .last_term = log_.last_term()});
+  request_votes(false, transfer);
 }
 
-void Group::Impl::request_votes(const VoteRequest& request) {
+void Group::Impl::request_votes(bool pre, bool transfer) {
+  const bool is_one_of_two = !memberships_.is_reduced() && membership().voters.size() == 2 &&
+                             membership().outgoing.empty() && membership().is_voter(self());
+  const VoteRequest request{.pre = pre,
+                            .transfer = transfer,
+                            .last = log_.last(),
+                            .last_term = log_.last_term(),
+                            .forced = is_forced(),
+                            .complete = is_one_of_two,
+                            .had = is_forced() ? had_ : LogEnd{}};
   for (const Member& member : membership().all()) {
     if (member.uid == self() || !membership().is_voter(member.uid)) continue;
     Message message = message_to(member.uid, request);
@@ -132,7 +140,7 @@ void Group::Impl::request_votes(const VoteRequest& request) {
 void Group::Impl::decide() {
   const bool pre = std::holds_alternative<PreCandidate>(role_);
   const auto* candidate = std::get_if<Candidate>(&role_);
-  if (!pre && candidate == nullptr) return;
+  if (!pre && (candidate == nullptr || candidate->has_won)) return;
   const Ballot& ballot = pre ? std::get<PreCandidate>(role_).ballot : candidate->ballot;
   auto vote = [&](Uid uid) {
     auto it = ballot.find(uid);
@@ -147,8 +155,20 @@ void Group::Impl::decide() {
     case Vote::kLost:
       return become_follower(term(), Uid{});
     case Vote::kWon:
-      return pre ? start_election(false) : become_leader();
+      if (pre) return start_election(false);
+      if (!is_forced() || !has_remnants_) return become_leader();
+      std::get<Candidate>(role_).has_won = true;
   }
+}
+
+void Group::Impl::set_has_remnants(bool has_remnants) {
+  has_remnants_ = has_remnants;
+  if (!has_remnants && may_fill_gaps()) become_leader();
+}
+
+bool Group::Impl::may_fill_gaps() const {
+  const auto* candidate = std::get_if<Candidate>(&role_);
+  return candidate != nullptr && candidate->has_won;
 }
 
 bool Group::Impl::in_lease() const {
@@ -161,7 +181,13 @@ bool Group::Impl::in_lease() const {
 
 bool Group::Impl::is_up_to_date(const VoteRequest& request) const {
   if (is_mutant(Mutant::kVoteByIndexAlone)) return request.last >= log_.last();
-  return LogEnd{request.last_term, request.last} >= std::max(log_.end(), had_);
+  const LogEnd end{request.last_term, request.last};
+  // A candidate that is not forced needs only a majority, and would mark no loss.
+  if (is_forced() && (request.forced || !memberships_.has_majority_left())) {
+    // Of two equal logs, the one that had reached further has the intact entries after the gap.
+    return end > log_.end() || (end == log_.end() && (request.had >= had_ || !request.forced));
+  }
+  return end >= (request.complete ? log_.end() : std::max(log_.end(), had_));
 }
 
 void Group::Impl::refuse_in_lease(const Message& message, const VoteRequest& request) {
@@ -197,6 +223,7 @@ void Group::Impl::on_vote_request(const Message& message, const VoteRequest& req
     return;
   }
   if (newer) become_follower(message.term, Uid{});
+  if (request.forced) forced_term_ = std::max(forced_term_, message.term);
   if (!membership().is_voter(self())) mark<"raft 8: who is no voter is asked for a vote">();
   const bool current = message.term == term();
   const bool free = hard_.vote == message.from || (hard_.vote.value == 0 && leader().value == 0);

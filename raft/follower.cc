@@ -64,6 +64,9 @@ Follower* Group::Impl::follow(Uid leader) {
     follower = std::get_if<Follower>(&role_);
   }
   if (follower->leader != leader) return nullptr;
+  // It was elected in the ordinary way, so nothing has to be given up after all.
+  if (is_forced() && term() != forced_term_ && memberships_.has_all_left())
+    memberships_.end_reduction();
   follower->silent_ticks = 0;
   removed_ = false;
   vain_terms_ = 0;
@@ -145,9 +148,12 @@ void Group::Impl::forget_cut() {
 void Group::Impl::regain(const Append& found) {
   const bool is_next = found.prev == log_.last() && found.prev_term == log_.last_term();
   if (log_.end() >= had_ || leader() != Uid{} || !is_next) return;
-  if (!is_well_formed(found, term())) return;
+  if (!is_well_formed(found, term()) || (is_forced() && !may_fill_gaps())) return;
   mark<"raft: a log that was cut goes on without a leader">();
+  // A configuration among the entries is older than the forced election.
+  const std::vector<Member> left = may_fill_gaps() ? membership().voters : std::vector<Member>();
   take_entries(found);
+  if (!left.empty()) memberships_.go_on_with(left);
 }
 
 bool Group::Impl::recover(const Append& committed) {

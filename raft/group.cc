@@ -202,7 +202,11 @@ void Group::wake() { impl_->wake(); }
 void Group::set_active(bool active) { impl_->set_active(active); }
 void Group::go_on_with(const std::vector<Member>& left) { impl_->go_on_with(left); }
 void Group::continue_alone() { impl_->continue_alone(); }
-void Group::give_up_missing_entries() { impl_->give_up_missing_entries(); }
+void Group::give_up_missing_entries(const std::vector<Member>& all) {
+  impl_->give_up_missing_entries(all);
+}
+void Group::set_has_remnants(bool has_remnants) { impl_->set_has_remnants(has_remnants); }
+bool Group::may_fill_gaps() const { return impl_->may_fill_gaps(); }
 void Group::regain(const Append& found) { impl_->regain(found); }
 bool Group::recover(const Append& committed) { return impl_->recover(committed); }
 bool Group::recover_start(Index index, Term index_term) {

@@ -227,12 +227,18 @@ class Group {
   /// both, so nothing is lost and no loss is marked. It elects itself and appends a configuration
   /// with `awaits_voter`; until then, call it again after a restart. Nothing while it has a leader.
   void continue_alone();
-  /// For the only voter, whose log has lost its end (Restored::had): it elects itself, and marks
-  /// the loss as after go_on_with(). Nothing if the log is complete.
-  void give_up_missing_entries();
+  /// The same as go_on_with() for all members, if truncated logs (Restored::had) prevent an
+  /// election. Nothing for a sole voter whose log is complete.
+  void give_up_missing_entries(const std::vector<Member>& all);
+  /// While true, the winner of a forced election does not lead yet. Its driver first puts the
+  /// intact entries after a gap back into the log, with regain().
+  void set_has_remnants(bool has_remnants);
+  /// It has won such an election, so no voter has an entry beyond this log, or will take one.
+  bool may_fill_gaps() const;
   /// Entries that damage took from this log (Restored::had), wherever they were left; `found` is
   /// filled like an append. The caller knows that these very entries stood there. Nothing for who
-  /// lacks none, or follows a leader: that one sends them.
+  /// lacks none, or follows a leader: that one sends them. After go_on_with(), only if
+  /// may_fill_gaps().
   void regain(const Append& found);
   /// Takes entries that the caller knows to be committed, such as those of a backup. They replace
   /// uncommitted ones. False, with no change, if they do not fit this log, while it has a leader,

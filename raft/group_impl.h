@@ -29,6 +29,7 @@ struct Candidate {
   Ballot ballot;  ///< the own vote stands in it once it is durable
   bool transfer = false;
   bool is_split = false;  ///< all who live have answered, and it is not decided
+  bool has_won = false;   ///< see Group::may_fill_gaps()
 };
 
 /// Reads that one read round confirms.
@@ -84,13 +85,15 @@ class Group::Impl {
   std::vector<std::string> broken_invariants() const;
   // election.cc
   void campaign_first();
+  void set_has_remnants(bool has_remnants);
+  bool may_fill_gaps() const;
   // step.cc: the term rule and the dispatch.
   void step(const Message& message);
   // change.cc
   Result<Index> change_membership(const MembershipChange& change);
   void go_on_with(const std::vector<Member>& left);
   void continue_alone();
-  void give_up_missing_entries();
+  void give_up_missing_entries(const std::vector<Member>& all);
   // follower.cc
   void learn_commit(Term of_term, Index commit);
   void regain(const Append& found);
@@ -149,7 +152,8 @@ class Group::Impl {
   void campaign(bool transfer);
   void start_pre_vote();
   void start_election(bool transfer);
-  void request_votes(const VoteRequest& request);
+  void request_votes(bool pre, bool transfer);
+  bool is_forced() const { return memberships_.is_reduced() && !membership().awaits_voter; }
   void decide();
   bool in_lease() const;
   bool is_up_to_date(const VoteRequest& request) const;
@@ -177,6 +181,7 @@ class Group::Impl {
   /// Whether a change may begin now, from the configuration that was `seen`.
   Result<void> may_change(Index seen) const;
   bool is_caught_up(Uid uid) const;
+  void begin_forced_election(std::vector<Member> voters);
   Index append_configuration(Membership next);
   /// Followers are the members of the configuration in force.
   void match_followers();
@@ -229,6 +234,8 @@ class Group::Impl {
   HardState durable_hard_;
   LogView log_;
   LogEnd had_;  ///< as Restored::had; zero once the log is as long again
+  bool has_remnants_ = false;
+  Term forced_term_;  ///< the last in which it was asked for a forced vote
   Index commit_;
   std::variant<Follower, PreCandidate, Candidate, Leader> role_;
   Following following_;

@@ -32,7 +32,8 @@ void Group::Impl::become_leader() {
   const Index noop = append_own();
   leading()->noop = noop;
   out_.noop = noop;
-  if (memberships_.is_reduced() && !membership().awaits_voter) out_.loss_marker = append_own();
+  forget_cut();
+  if (is_forced()) out_.loss_marker = append_own();
   out_.became_leader = term();
 }
 

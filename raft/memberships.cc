@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/mark.h"
+#include "raft/quorum.h"
 
 namespace strandlog::raft {
 
@@ -54,6 +55,15 @@ void Memberships::let_newcomers_listen(Uid leader) {
   std::copy_if(left_->voters.begin(), left_->voters.end(), std::back_inserter(left_->learners),
                is_new);
   std::erase_if(left_->voters, is_new);
+}
+
+bool Memberships::has_majority_left() const {
+  return has_quorum(kept_.back(), [this](Uid uid) { return current().is_voter(uid); });
+}
+
+bool Memberships::has_all_left() const {
+  return unanimous(kept_.back(), [this](Uid uid) { return current().is_voter(uid) ? 1 : -1; }) ==
+         Vote::kWon;
 }
 
 bool Memberships::is_sound(Index last) const {

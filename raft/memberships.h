@@ -34,6 +34,11 @@ class Memberships {
   void let_newcomers_listen(Uid leader);
   /// Whether the configuration in force is not the log's: a leader appends one like it.
   bool is_reduced() const { return left_.has_value(); }
+  /// Whether those that are left could also elect a leader under the log's own configuration.
+  bool has_majority_left() const;
+  bool has_all_left() const;
+  /// The log's own configuration is in force again.
+  void end_reduction() { left_.reset(); }
   /// Whether they are in order and none lies above the log's `last` entry.
   bool is_sound(Index last) const;
 

@@ -22,6 +22,9 @@ struct VoteRequest {
   bool transfer = false;  ///< the leader asked for this election: the lease does not refuse it
   Index last;
   Term last_term;
+  bool forced = false;    ///< after Group::go_on_with(): it needs every vote, and marks a loss
+  bool complete = false;  ///< from an intact one of exactly two voters, which has every commit
+  LogEnd had = {};        ///< if forced: Restored::had of the candidate
   bool operator==(const VoteRequest&) const = default;
 };
 

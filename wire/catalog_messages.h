@@ -118,6 +118,8 @@ struct WriteOff {
   uint64_t creation = 0;
   std::vector<CatalogReplica> lost;
   ArchiveUse archive = ArchiveUse::kIfReadable;  ///< from feature level 19
+  /// From feature level 24: replicas that are out of service. Their stores are not barred.
+  std::vector<Uid> faulty = {};
   bool operator==(const WriteOff&) const = default;
 };
 
@@ -303,6 +305,7 @@ struct PartitionRow {
   int64_t held_until_ms = 0;
   std::optional<PartitionRecovery> recovery = {};
   Uid barred = {};
+  Offset offset_floor = {};
   bool operator==(const PartitionRow&) const = default;
 };
 /// A replica of a deleted topic whose store has not confirmed its destruction.

@@ -104,6 +104,7 @@ struct GroupMembers {
   Index configuration;  ///< the entry of the group's log that says so
   std::vector<CatalogReplica> voters;
   Uid without = {};  ///< the newcomer of a cancelled move: it is no member, and will be none
+  Offset reached = {};  ///< from feature level 24: its committed end, rounded down to a billion
   bool operator==(const GroupMembers&) const = default;
 };
 

@@ -44,6 +44,8 @@ struct RaftMessage {
   uint32_t frames = 0;
   bool defers_commit = false;  ///< kAppendAnswer: as in raft::AppendAnswer
   bool takes_notices = false;  ///< the same
+  bool forced = false;         ///< kVoteRequest: as in raft::VoteRequest, whose `had` is the hint
+  bool complete = false;       ///< kVoteRequest: the same
   bool operator==(const RaftMessage&) const = default;
 };
 

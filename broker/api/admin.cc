@@ -334,6 +334,8 @@ BrokerStage Admin::stage() const {
   if (const std::string obstacle = control_.floor_gate().obstacle(); !obstacle.empty())
     return {kWaiting, "waiting: " + obstacle};
   if (broker_state_.founding == FoundingState::kBlank) {
+    if (!broker_state_.quarantined_cluster.is_nil())
+      return {kBlank, "blank: " + quarantine_advice(broker_state_)};
     return {kBlank,
             "blank: waiting to join a cluster through its seeds; only for a new cluster, run "
             "`strandlog cluster init -s` with the client address of every broker"};
@@ -436,7 +438,8 @@ wire::StatusAnswer Admin::check_conditions() {
   answer.counters[counter_name("restore_sent_bytes_total")] = replicas_.copied_bytes();
   answer.counters[counter_name("appends_refused_total")] = replicas_.appends_refused();
   const auto counts = [this](Uid uid) {
-    return !catalog_.is_deleted(replicas_.all().at(uid).spec.topic);
+    const auto local = replicas_.all().find(uid);
+    return local == replicas_.all().end() || !catalog_.is_deleted(local->second.spec.topic);
   };
   answer.counters[counter_name("replicas_faulty")] =
       static_cast<uint64_t>(std::ranges::count_if(replicas_.faulty(), counts));

@@ -232,6 +232,10 @@ Result<void> Dispatcher::admit(const wire::RequestBody& body, const Principal& p
 
 Result<void> Dispatcher::check_in_cluster() const {
   if (broker_state_.founding != wire::FoundingState::kFounded) {
+    if (!broker_state_.quarantined_cluster.is_nil()) {
+      return Error{Code::kBlank, name_of(self_.address.broker) +
+                                     " is not in a cluster: " + quarantine_advice(broker_state_)};
+    }
     return Error{Code::kBlank,
                  "broker " + std::to_string(self_.address.broker.value) +
                      " is not in a cluster yet; if the cluster is not initialized, run: strandlog "

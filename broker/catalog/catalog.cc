@@ -370,6 +370,10 @@ void Catalog::apply_one(const wire::GroupMembers& command) {
   if (command.configuration < partition->configuration) return;
   if (partition->written_off.erase(CatalogPartition::kMissingEntries) > 0)
     changes_.partitions.insert(command.where);
+  if (command.reached > partition->offset_floor) {
+    partition->offset_floor = command.reached;
+    changes_.partitions.insert(command.where);
+  }
   if (command.configuration > partition->configuration) take_voters(command, *partition);
   const auto& move = partition->move;
   if (move && move->cancelled && move->to.uid == command.without) {
@@ -423,11 +427,18 @@ void Catalog::apply_one(const wire::catalog::ForgetBroker& command) {
 void Catalog::apply_one(const wire::catalog::WriteOff& command) {
   CatalogPartition* partition = find(command.where);
   if (!partition || partition->creation != command.creation) return;
+  const bool loses_replicas = !command.lost.empty() || !command.faulty.empty();
+  // A leader reports each billion that it reaches, so the lost replicas ended below this.
+  if (loses_replicas && partition->written_off.empty() && feature_level() >= kLevelSalvage)
+    partition->offset_floor = partition->offset_floor.plus(2 * kLossMarkerOffsets);
+  for (const Uid faulty : command.faulty) {
+    if (partition->find(faulty) != nullptr) partition->written_off.insert(faulty);
+  }
   for (const wire::CatalogReplica& lost : command.lost) {
     written_off_.insert(lost.store);
     if (partition->find(lost.uid) != nullptr) partition->written_off.insert(lost.uid);
   }
-  if (command.lost.empty()) partition->written_off.insert(CatalogPartition::kMissingEntries);
+  if (!loses_replicas) partition->written_off.insert(CatalogPartition::kMissingEntries);
   partition->configuration = Index{};  // those that are left may have a shorter log
   changes_.partitions.insert(command.where);
   if (const CatalogTopic* owner = topic(command.where.topic);

@@ -39,7 +39,7 @@ struct CatalogPartition {
   std::optional<CatalogMove> move = {};
   uint32_t copies = 0;             ///< so many replicas it should have; the catalog's own: 0
   std::set<Uid> written_off = {};  ///< until the others have gone on without them
-  /// In `written_off`, it stands for the entries that the partition's only replica has lost.
+  /// In `written_off`, it stands for the entries that truncated replicas have lost.
   static constexpr Uid kMissingEntries{};
   Offset deleted_below = {};  ///< readers get no record below it; see SetLogStart
   /// The brokers of the last reassignment, in its order. A move to another broker clears them.
@@ -47,6 +47,9 @@ struct CatalogPartition {
   int64_t held_until_ms = 0;  ///< the balancer leaves the partition alone until then
   wire::PartitionRecovery recovery = {};
   Uid barred = {};  ///< a lost voter of two, until the other one has continued without it
+  /// No new record gets a lower offset. It follows the log's end in steps of a billion, and a
+  /// forced recovery raises it beyond all that the lost replicas can have used.
+  Offset offset_floor = {};
   bool operator==(const CatalogPartition&) const = default;
 
   /// As `held_until_ms`: it was created on the `assigned` brokers, and is held while it has those.

@@ -94,6 +94,7 @@ wire::catalog::PartitionRow row_of(const wire::TopicPartition& where,
   row.assigned = partition.assigned;
   row.held_until_ms = partition.held_until_ms;
   row.barred = partition.barred;
+  row.offset_floor = partition.offset_floor;
   if (partition.recovery != wire::PartitionRecovery{}) row.recovery = partition.recovery;
   row.written_off = {partition.written_off.begin(), partition.written_off.end()};
   return row;
@@ -135,6 +136,7 @@ class Reader {
     partition.assigned = std::move(row.assigned);
     partition.held_until_ms = row.held_until_ms;
     partition.barred = row.barred;
+    partition.offset_floor = row.offset_floor;
     partition.recovery = row.recovery.value_or(wire::PartitionRecovery{});
     partition.written_off = {row.written_off.begin(), row.written_off.end()};
     wire::TopicPartition where{row.topic, row.number};
@@ -424,6 +426,7 @@ void CatalogTables::flush() {
 
 void CatalogTables::keep_nothing(const Error& error) {
   keeping_ = behind_ = false;
+  state_.note_abandoned(error);
   LOG(kError, "cannot save the catalog's tables: the next startup will replay its log",
       kv("why", error.text));
 }

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/mutant.h"
+#include "base/version.h"
 #include "broker/replication/raft_wire.h"
 #include "broker/space/room.h"
 
@@ -110,20 +111,28 @@ bool GroupChanges::tidy(const Replica& replica, std::vector<wire::GroupMembers>&
   wire::TopicPartition where{replica.spec.topic, replica.spec.partition};
   const auto* partition = catalog_.partition(where);
   const bool has_losses = partition && !partition->written_off.empty();
-  // CutLogs acts on that. The report of the new leader ends it.
+  // The report of the new leader ends it.
   const bool gives_up_entries =
       has_losses && partition->written_off.contains(CatalogPartition::kMissingEntries);
-  if (has_losses && !gives_up_entries && partition->find(uid) && !knows_more(replica)) {
+  if (has_losses && partition->find(uid) && !knows_more(replica)) {
     std::vector<wire::CatalogReplica> left = partition->copies_made();
-    std::erase_if(left, [&](const auto& one) { return partition->written_off.contains(one.uid); });
-    replicas_.go_on_with(uid, left);
+    const size_t lost = std::erase_if(
+        left, [&](const auto& one) { return partition->written_off.contains(one.uid); });
+    const auto is_truncated = [this](const auto& one) { return health_.is_truncated(one); };
+    if (lost > 0 || !gives_up_entries) {
+      replicas_.go_on_with(uid, left);
+    } else if (left.size() > 1 && std::ranges::any_of(left, is_truncated)) {
+      replicas_.give_up_missing_entries(uid, left);  // CutLogs does that for a sole replica
+    }
   }
   if (!is_at_rest(replica)) return has_losses || replica.leads();
   if (!partition || partition->group != replica.spec.group || !partition->created)
     return has_losses;
   const raft::Membership& now = replica.group->membership();
-  if (!is_known(*partition, now) || gives_up_entries) {
-    news.push_back({where, partition->creation, now.index, to_wire(now).voters});
+  const uint64_t end = catalog_.feature_level() >= kLevelSalvage ? replica.high_watermark.value : 0;
+  const Offset reached{end - end % kLossMarkerOffsets};
+  if (!is_known(*partition, now) || gives_up_entries || reached > partition->offset_floor) {
+    news.push_back({where, partition->creation, now.index, to_wire(now).voters, {}, reached});
   } else if (!partition->move && !now.learners.empty()) {
     change(*replicas_.find(uid), now.voters, {});
   } else {

@@ -66,8 +66,23 @@ void ReplicaLifecycle::follow_cluster() {
   }
 }
 
+// A hole in the journal can take every trace of a replica. Until the catalog has this process's
+// registration, it may also name replicas that were deleted since.
+void ReplicaLifecycle::report_missing() {
+  const auto own = catalog_.brokers().find(config_.id);
+  if (own == catalog_.brokers().end() || own->second.boot_epoch != self_.boot_epoch) return;
+  std::erase_if(missing_, [this](const auto& entry) {
+    const CatalogPartition* partition = catalog_.partition(entry.second);
+    const bool is_named = partition != nullptr && partition->find(entry.first) != nullptr &&
+                          partition->made.contains(entry.first);
+    replicas_.set_missing(entry.first, is_named);
+    return !is_named;
+  });
+}
+
 void ReplicaLifecycle::tick() {
   step_waiting();
+  if (!missing_.empty()) report_missing();
   if (turn_.now >= next_destruction_) destroy_deleted();
   if (store_.durable() == forgotten_to_) return;
   forgotten_to_ = store_.durable();
@@ -129,7 +144,10 @@ void ReplicaLifecycle::note_state(Uid uid, const CatalogPartition& partition) {
   } else if (store_.replicas().contains(uid)) {
     unreported_.insert(uid);
   }
-  if (Replica* local = replicas_.find(uid)) local->deleted_below = partition.deleted_below;
+  if (Replica* local = replicas_.find(uid)) {
+    local->deleted_below = partition.deleted_below;
+    local->offset_floor = partition.offset_floor;
+  }
 }
 
 void ReplicaLifecycle::step_waiting() {
@@ -161,6 +179,7 @@ void ReplicaLifecycle::reconcile_replica(const store::ReplicaSpec& spec,
     // A catalog that is replayed from an earlier index names replicas that have died since.
     bool is_new = !was_made && (comes || !partition.created) && !store_.may_have_died(spec.uid);
     if (is_new || is_mutant(Mutant::kLostIsMadeAgain)) make_replica(spec, partition);
+    if (!is_new && !local.contains(spec.uid)) missing_[spec.uid] = {spec.topic, spec.partition};
     return;
   }
   if (found->second.life == store::Life::kMade && may_speak && !found->second.fault) {

@@ -67,6 +67,7 @@ class ReplicaLifecycle {
   void make_replica(const store::ReplicaSpec& spec, const CatalogPartition& partition);
   void follow_cluster();
   void step_waiting();
+  void report_missing();
   void note_state(Uid uid, const CatalogPartition& partition);
   /// Examines watched_.
   void destroy_deleted();
@@ -93,6 +94,8 @@ class ReplicaLifecycle {
   /// To be created or activated. In the order of their uids, because the store creates no replica
   /// below one that has died.
   std::map<Uid, wire::TopicPartition> waiting_;
+  /// The catalog has confirmed these, and the store does not have them.
+  std::map<Uid, wire::TopicPartition> missing_;
   Time stepped_at_;
   size_t steps_left_ = kReplicasPerStep;  ///< in that iteration
   std::set<Uid> unreported_;  ///< the catalog names them, and does not know that they exist

@@ -28,10 +28,17 @@ struct BrokerState {
   Time replays_catalog_until;
   /// Shard: the replicas in this broker's quarantined directories that the catalog still names.
   std::map<GroupId, wire::QuarantinedLog> quarantined;
+  /// Shard: a cluster whose data this broker has quarantined; nil if there is none.
+  ClusterId quarantined_cluster;
   /// Shard: a clean stop has begun.
   bool is_stopping = false;
   /// Shard and PeerGate: the process must end at once.
   std::optional<Error> failure;
 };
+
+inline std::string quarantine_advice(const BrokerState& state) {
+  return "it has quarantined its data of cluster " + state.quarantined_cluster.text() +
+         ", and waits to join that cluster again; see docs/runbooks/data-directories.md";
+}
 
 }  // namespace strandlog::broker

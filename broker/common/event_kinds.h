@@ -17,10 +17,8 @@ namespace events {
 
 // ---- what a start finds
 constexpr EventKind kStarted{"started", LogLevel::kInfo, "started"};
-constexpr EventKind kBlank{
-    "blank", LogLevel::kInfo,
-    "this broker is not in a cluster: waiting to join one (only a new cluster "
-    "needs `strandlog cluster init`)"};
+constexpr EventKind kBlank{"blank", LogLevel::kInfo,
+                           "this broker is not in a cluster: waiting to join one"};
 constexpr EventKind kFounded{"founded", LogLevel::kInfo, "initialized the cluster"};
 constexpr EventKind kJoined{"joined", LogLevel::kInfo, "joined the cluster"};
 constexpr EventKind kWiped{
@@ -37,6 +35,8 @@ constexpr EventKind kSetAside{
     "the stored data cannot be trusted: the broker quarantines it and starts empty"};
 constexpr EventKind kStateDamaged{"state-damaged", LogLevel::kWarn,
                                   "state/ was corrupt: rebuilding its tables"};
+constexpr EventKind kJournalCorrupt{"journal-corrupt", LogLevel::kWarn,
+                                    "the journal was corrupt at startup"};
 constexpr EventKind kLogCut{
     "log-cut", LogLevel::kWarn,
     "log truncated at corruption in the journal: the rest must come from other replicas"};

@@ -44,10 +44,15 @@ Result<Losses> losses_of(const PeerHealth& health, const std::string& name,
     (is_gone(replica) ? losses.lost : losses.left).push_back(replica);
     if (!is_gone(replica) && !health.is_reachable(replica.broker)) silent.push_back(replica);
   }
-  bool can_elect = std::all_of(halves.begin(), halves.end(), [&](const Copies& half) {
-    auto gone = static_cast<size_t>(std::count_if(half.begin(), half.end(), is_gone));
-    return half.size() - gone >= half.size() / 2 + 1;
-  });
+  const auto has_majority_without = [&](const IsGone& is_out) {
+    return std::ranges::all_of(halves, [&](const Copies& half) {
+      const auto out = static_cast<size_t>(std::ranges::count_if(half, is_out));
+      return half.size() - out >= half.size() / 2 + 1;
+    });
+  };
+  losses.has_majority = has_majority_without(is_gone);
+  const bool can_elect = has_majority_without(
+      [&](const auto& replica) { return is_gone(replica) || health.is_truncated(replica); });
   if (!silent.empty()) {
     return Error{Code::kConflict,
                  name + " has a replica on unreachable broker " + copies_text(silent) +
@@ -55,12 +60,8 @@ Result<Losses> losses_of(const PeerHealth& health, const std::string& name,
                      "lost. If that does not help, run this command again"};
   }
   if (can_elect) {
-    return Error{
-        Code::kConflict,
-        name +
-            " has a majority of its replicas: forced recovery is not needed. If it still has no "
-            "leader, corruption destroyed entries that no other replica has. The affected broker "
-            "reports this in its log. Start that broker with an empty data directory"};
+    return Error{Code::kConflict,
+                 name + " has a majority of its replicas: forced recovery is not needed"};
   }
   if (losses.left.empty()) {
     return Error{Code::kConflict, "every disk with a replica of " + name + " is lost"};
@@ -77,16 +78,6 @@ void CatalogRecovery::write_off_catalog(const ReplyTo& to, bool dry_run, wire::A
     return to.fail(Code::kStale, "this broker has no replica of the catalog: try another broker");
   }
   wire::Configuration members = to_wire(replica->group->membership());
-  if (members.voters.size() == 1 && members.outgoing.empty() && reports_.empty() &&
-      members.voters.front().uid == replica->spec.uid && replica->stored->is_short()) {
-    if (const auto agreed = check_other_brokers(replica->group->membership()); !agreed.ok())
-      return to.fail(agreed.error().code, agreed.error().text);
-    if (!dry_run) {
-      reporter_.tell(events::kCatalogForced, {kv("brokers", copies_text(members.voters))});
-      replicas_.give_up_missing_entries(replica->spec.uid, archive);
-    }
-    return to.answer(wire::DoneAnswer{0, replica->group->membership().index});
-  }
   std::vector<Copies> halves = {members.voters};
   if (!members.outgoing.empty()) halves.push_back(members.outgoing);
   auto losses = losses_of(health_, "the catalog", halves,
@@ -96,9 +87,14 @@ void CatalogRecovery::write_off_catalog(const ReplyTo& to, bool dry_run, wire::A
     return to.fail(agreed.error().code, agreed.error().text);
   }
   if (!dry_run) {
-    reporter_.tell(events::kCatalogForced, {kv("brokers", copies_text(losses->lost))});
+    const Copies& named = losses->lost.empty() ? losses->left : losses->lost;
+    reporter_.tell(events::kCatalogForced, {kv("brokers", copies_text(named))});
     written_off_ = losses->lost;
-    replicas_.go_on_with(replica->spec.uid, losses->left, archive);
+    if (losses->lost.empty()) {
+      replicas_.give_up_missing_entries(replica->spec.uid, losses->left, archive);
+    } else {
+      replicas_.go_on_with(replica->spec.uid, losses->left, archive);
+    }
   }
   to.answer(wire::DoneAnswer{0, replica->group->membership().index});
 }
@@ -125,6 +121,14 @@ Result<void> CatalogRecovery::check_other_brokers(const raft::Membership& own) c
       return Error{Code::kStale,
                    name_of(broker) + " has a newer replica of the catalog: try another broker"};
     }
+  }
+  // The entries that a sole voter has lost may have added the others.
+  const bool has_had_peers = std::ranges::any_of(
+      peers_.remembered(), [this](const auto& one) { return !catalog_.is_barred(one.store); });
+  if (own.voters.size() == 1 && has_had_peers && heard.size() == 1) {
+    return Error{Code::kConflict,
+                 "other brokers may have a newer replica of the catalog: start them normally, or "
+                 "with an empty data directory if their disks are lost"};
   }
   std::set<BrokerId> known;
   for (const raft::Member& member : own.all()) known.insert(member.broker);

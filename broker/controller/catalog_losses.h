@@ -24,6 +24,7 @@ using IsGone = std::function<bool(const wire::CatalogReplica&)>;
 
 struct Losses {
   Copies lost, left;
+  bool has_majority = false;  ///< only truncated logs prevent an election
 };
 
 /// Splits the voters of partition `name`. kConflict if forced recovery is not needed or not safe.
@@ -36,7 +37,7 @@ class CatalogRecovery {
  public:
   CatalogRecovery(const Self& self, const Turn& turn, Replicas& replicas, const Catalog& catalog,
                   const PeerHealth& health, EventReporter& reporter,
-                  const CatalogFollower& follower, const StoreClaims& claims)
+                  const CatalogFollower& follower, const StoreClaims& claims, const Peers& peers)
       : self_(self),
         turn_(turn),
         replicas_(replicas),
@@ -44,7 +45,8 @@ class CatalogRecovery {
         health_(health),
         reporter_(reporter),
         follower_(follower),
-        claims_(claims) {}
+        claims_(claims),
+        peers_(peers) {}
 
   /// Takes a message from any broker of this cluster, including one that the catalog does not know.
   void observe(const wire::PeerMessage& message);
@@ -70,6 +72,7 @@ class CatalogRecovery {
   EventReporter& reporter_;
   const CatalogFollower& follower_;
   const StoreClaims& claims_;
+  const Peers& peers_;
   std::map<BrokerId, Report> reports_;
   Copies written_off_;
 };

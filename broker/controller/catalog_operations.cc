@@ -309,26 +309,34 @@ OperatorRequests::Planned OperatorRequests::plan_for(const wire::WriteOffRequest
   const CatalogPartition* partition = catalog_.partition(request.where);
   if (!partition) return Error{Code::kNotFound, "partition " + name + " does not exist"};
   if (!partition->created) return Error{Code::kConflict, name + " is still being created: retry"};
-  if (partition->copies_made().size() == 1 && !catalog_.is_lost(partition->replicas.front()) &&
-      health_.is_truncated(partition->replicas.front())) {
-    TRY(require_feature_level(catalog_, kLevelSalvage, "continuing after a hole in the journal"));
-    if (!partition->written_off.empty() || request.dry_run) return {std::nullopt};
-    return {wire::catalog::WriteOff{request.where, partition->creation, {}, request.archive}};
-  }
   std::vector<Copies> halves = {partition->replicas};
   if (partition->copies_made().size() > partition->replicas.size()) {
     halves.push_back(partition->copies_made());  // the learner may be a voter already
     std::erase_if(halves[1], [&](const auto& one) { return one.uid == partition->move->from; });
   }
-  ASSIGN(Losses losses, losses_of(health_, name, halves, [this](const auto& replica) {
-           return catalog_.is_lost(replica);
+  // A restart can return a faulty replica to service, so those must not be able to elect a leader.
+  const auto faulty = std::ranges::count_if(
+      partition->replicas, [this](const auto& replica) { return health_.is_faulty(replica); });
+  const bool may_salvage =
+      catalog_.feature_level() >= kLevelSalvage &&
+      (partition->replicas.size() == 1 || 2 * faulty <= std::ssize(partition->replicas));
+  ASSIGN(const Losses losses, losses_of(health_, name, halves, [&](const auto& replica) {
+           return catalog_.is_lost(replica) || (may_salvage && health_.is_faulty(replica));
          }));
-  bool is_done = std::all_of(losses.lost.begin(), losses.lost.end(), [&](const auto& replica) {
-    return partition->written_off.contains(replica.uid);
-  });
+  if (losses.has_majority)
+    TRY(require_feature_level(catalog_, kLevelSalvage, "continuing after a hole in the journal"));
+  wire::catalog::WriteOff command{request.where, partition->creation, {}, request.archive};
+  bool is_done = !partition->written_off.empty();
+  for (const wire::CatalogReplica& replica : losses.lost) {
+    is_done &= partition->written_off.contains(replica.uid);
+    if (catalog_.is_lost(replica)) {
+      command.lost.push_back(replica);
+    } else {
+      command.faulty.push_back(replica.uid);
+    }
+  }
   if (is_done || request.dry_run) return {std::nullopt};
-  return {wire::catalog::WriteOff{request.where, partition->creation, std::move(losses.lost),
-                                  request.archive}};
+  return {std::move(command)};
 }
 
 }  // namespace strandlog::broker

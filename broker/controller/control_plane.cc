@@ -27,7 +27,7 @@ ControlPlane::ControlPlane(const ShardContext& context)
       survivors_(broker_state_, replicas_, catalog_, context.health, context.reporter),
       claims_(turn_, catalog_),
       recovery_(self_, turn_, replicas_, catalog_, context.health, context.reporter, follower_,
-                claims_) {}
+                claims_, context.peers) {}
 
 void ControlPlane::join_if_founded(Founding& founding) {
   if (!founding.take_founded()) return;

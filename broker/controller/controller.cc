@@ -90,13 +90,15 @@ void Controller::on_report(const wire::ReplicaReport& report) {
 void Controller::on_members(const wire::GroupMembers& members) {
   const CatalogPartition* partition = catalog_.partition(members.where);
   if (!partition || members.configuration < partition->configuration) return;
-  bool news = members.configuration > partition->configuration || members.without != Uid{};
+  bool news = members.configuration > partition->configuration || members.without != Uid{} ||
+              members.reached > partition->offset_floor ||
+              partition->written_off.contains(CatalogPartition::kMissingEntries);
   if (!news) return;
-  writer_.propose_once("members " + members.where.topic.text() + " " +
-                           std::to_string(members.where.partition) + " " +
-                           std::to_string(members.configuration.value) + " " +
-                           std::to_string(members.without.value),
-                       members);
+  writer_.propose_once(
+      "members " + members.where.topic.text() + " " + std::to_string(members.where.partition) +
+          " " + std::to_string(members.configuration.value) + " " +
+          std::to_string(members.without.value) + " " + std::to_string(members.reached.value),
+      members);
 }
 
 RepairSupervisor* Controller::repairs() {

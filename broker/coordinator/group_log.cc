@@ -95,9 +95,9 @@ void GroupLog::finish_run() {
 
 void GroupLog::tick() {
   if (const auto& error = table_.staged().error()) {
-    LOG(kWarn,
-        "cannot read consumer groups from state/: keeping them in memory until the next startup",
-        kv("uid", uid_), kv("why", error->text));
+    LOG(kWarn, "cannot read consumer groups from state/: keeping them in memory", kv("uid", uid_),
+        kv("why", error->text));
+    state_store_.note_abandoned(*error);
     table_ = {};
     applier_.reset();
   }

@@ -48,6 +48,9 @@ LostSpace::LostSpace(const std::string& data_directory)
 void LostSpace::look(Shard& shard, Time now) {
   if (bytes_.empty() || now < next_look_) return;
   next_look_ = now.plus_ms(kSpaceLookMs);
+  for (const store::Identity& one : left_) {
+    if (!one.cluster.is_nil()) shard.set_quarantined_cluster(one.cluster);
+  }
   list_replicas(shard);
   shard.set_counter(counter_name("disk_reclaimable_bytes"), 0);
   if (is_removing_) return spare_since_.reset();  // whether that was enough is seen later

@@ -131,6 +131,8 @@ class Node::Runner {
   http::Port http_;
   Events events_{SystemRandom().next()};
   bool is_reopening_ = false;
+  unsigned reopenings_ = 0;
+  Result<void> journal_in_place_;
 };
 
 void Node::Runner::publish_counters(Shard& shard, const store::PosixDisk& disk) {
@@ -139,6 +141,10 @@ void Node::Runner::publish_counters(Shard& shard, const store::PosixDisk& disk) 
   shard.set_counter(counter_name("http_connections"), http_.connections());
   if (const auto error = decoder_.recent_failure())
     shard.conditions().raise(condition_kind("schema-registry-failing"), error->text);
+  if (!journal_in_place_.ok())
+    shard.conditions().raise(
+        condition_kind("journal-copy-on-write"),
+        "could not make its journal overwrite in place: " + journal_in_place_.error().text);
   if (tokens_ == nullptr) return;
   shard.set_counter(counter_name("oauth_keys_missing"), tokens_->has_keys() ? 0 : 1);
   const auto [age_ms, failure] = tokens_->freshness();
@@ -185,6 +191,7 @@ Result<void> Node::Runner::serve(Shard& shard, Ports& ports, store::PosixDisk& d
       if (!shard.is_stopping() && state.has_recovered(shard, now)) {
         LOG(kInfo, "state/ can be used again: reopening the data directory");
         is_reopening_ = true;
+        ++reopenings_;
         std::erase(wake_fds, host_.control_fd());  // the next shard gets what the host asks for
         shard.begin_stop();
       }
@@ -209,10 +216,7 @@ Result<void> Node::Runner::open_and_serve() {
   ASSIGN(auto directory,
          store::DataDirectory::open_or_format(settings_.data_dir, settings_.broker.id, random));
   TRY(listen_for_http(http_, settings_));
-  if (const auto prepared = store::overwrite_journal_in_place(settings_.data_dir); !prepared.ok()) {
-    LOG(kWarn, "the journal is still copied on write, so a full disk can stop this broker",
-        kv("why", prepared.error().text));
-  }
+  journal_in_place_ = store::overwrite_journal_in_place(settings_.data_dir);
   ASSIGN(auto disk, store::PosixDisk::open(settings_.data_dir));
   if (!settings_.owns_process) disk->limit_idle_files(descriptor_limit() / kGuestShare);
   BrokerConfig config = settings_.broker;
@@ -220,7 +224,8 @@ Result<void> Node::Runner::open_and_serve() {
   TRY(ports.listen(config, settings_.is_kafka_optional));
   StoreId store_id = directory.identity().store;
   ASSIGN(auto opened, store::Store::open(settings_.broker.store, *disk, random, store_id));
-  ASSIGN(auto state, StateDirectory::open(settings_.data_dir + "/state", clock, events_));
+  ASSIGN(auto state,
+         StateDirectory::open(settings_.data_dir + "/state", clock, events_, reopenings_));
   // After a quarantine the directory is new, whatever its lock file says.
   const bool is_first = opened->boot_epoch() == BootEpoch{1};
   const auto past = is_first ? store::DataDirectory::Past::kFresh : directory.past();

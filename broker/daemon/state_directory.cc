@@ -1,5 +1,7 @@
 #include "broker/daemon/state_directory.h"
 
+#include <algorithm>
+
 #include "store/state/memory_state_store.h"
 #include "store/state/rocks_state_store.h"
 
@@ -8,8 +10,10 @@ namespace {
 constexpr int64_t kRetryStateMs = 5000;
 }  // namespace
 
-Result<StateDirectory> StateDirectory::open(const std::string& path, Clock& clock, Events& told) {
+Result<StateDirectory> StateDirectory::open(const std::string& path, Clock& clock, Events& told,
+                                            unsigned reopenings) {
   StateDirectory state;
+  state.next_attempt_ = clock.now().plus_ms(kRetryStateMs << std::min(reopenings, 10U));
   state.path_ = path;
   auto opened = store::RocksStateStore::open(path);
   if (opened.ok()) {
@@ -21,15 +25,16 @@ Result<StateDirectory> StateDirectory::open(const std::string& path, Clock& cloc
   if (opened.error().code == Code::kLocked) return opened.error();
   state.store_ = std::make_unique<store::MemoryStateStore>();
   state.failure_ = opened.error().text;
-  state.next_attempt_ = clock.now().plus_ms(kRetryStateMs);
   return state;
 }
 
 bool StateDirectory::has_recovered(Shard& shard, Time now) {
-  if (failure_.empty()) return false;
+  const std::string& why = failure_.empty() ? store_->abandoned() : failure_;
+  if (why.empty()) return false;
   shard.conditions().raise(condition_kind("tables-in-memory"),
-                           "keeps its tables in memory: " + failure_);
+                           "keeps its tables in memory: " + why);
   if (now < next_attempt_ || shard.is_full()) return false;
+  if (failure_.empty()) return true;  // opening it again repairs it
   next_attempt_ = now.plus_ms(kRetryStateMs);
   const auto opened = store::RocksStateStore::open(path_);
   if (!opened.ok()) failure_ = opened.error().text;

@@ -12,7 +12,9 @@ namespace strandlog::broker {
 /// The tables can be rebuilt from the logs, so the broker starts without state/ if it must.
 class StateDirectory {
  public:
-  static Result<StateDirectory> open(const std::string& path, Clock& clock, Events& told);
+  /// `reopenings`: how often this process has done that already. Each one doubles the next wait.
+  static Result<StateDirectory> open(const std::string& path, Clock& clock, Events& told,
+                                     unsigned reopenings);
 
   store::StateStore& store() { return *store_; }
   /// While the tables are in memory, it raises a condition and retries. True once state/ can be

@@ -7,10 +7,24 @@
 
 namespace strandlog::broker {
 
-/// Appends restore seals until the leader's log has reached RestoredTopic::min_offset.
+inline Result<void> jump_to(Offset target, ByteView marker, Replicas& replicas, Replica& leader) {
+  while (leader.stored->next_offset < target) {
+    const uint64_t left = target.value - leader.stored->next_offset.value;
+    // Each takes more than kLossMarkerOffsets, and fits a Kafka batch.
+    const uint64_t offsets =
+        left <= INT32_MAX ? left : std::min(2 * kLossMarkerOffsets, left - kLossMarkerOffsets - 1);
+    TRY(replicas.propose(leader, EntryKind::kLossMarker, static_cast<uint32_t>(offsets), marker,
+                         0));
+  }
+  return {};
+}
+
+/// Appends loss markers until the leader's log has reached CatalogPartition::offset_floor, and
+/// restore seals until it has reached RestoredTopic::min_offset.
 inline Result<void> jump_to_min_offset(const Catalog& catalog, Replicas& replicas,
                                        Replica& leader) {
   TRY(check_restored_topic(catalog, leader.spec.topic));
+  TRY(jump_to(leader.offset_floor, {}, replicas, leader));
   Offset target = RestoredTopic::of(catalog, leader.spec.topic).min_offset;
   if (leader.stored->next_offset >= target) return {};
   // A forced recovery has left a gap. What it lost may include this jump, and records after it.
@@ -18,15 +32,7 @@ inline Result<void> jump_to_min_offset(const Catalog& catalog, Replicas& replica
       restored_end(catalog, leader.spec.topic, leader.spec.partition).value_or(Offset{});
   if (leader.stored->next_offset > end.plus(kLossMarkerOffsets))
     target = target.plus(kLossMarkerOffsets);
-  while (leader.stored->next_offset < target) {
-    const uint64_t left = target.value - leader.stored->next_offset.value;
-    // Each takes more than kLossMarkerOffsets, and fits a Kafka batch.
-    const uint64_t offsets =
-        left <= INT32_MAX ? left : std::min(2 * kLossMarkerOffsets, left - kLossMarkerOffsets - 1);
-    TRY(replicas.propose(leader, EntryKind::kLossMarker, static_cast<uint32_t>(offsets),
-                         view_of(kRestoreSeal), 0));
-  }
-  return {};
+  return jump_to(target, view_of(kRestoreSeal), replicas, leader);
 }
 
 /// Whether the log has dropped nothing but the jump between `from` and its `start`. A consumer

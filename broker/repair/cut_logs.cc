@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "broker/catalog/queue_registry.h"
 #include "broker/repair/gap_filler.h"
 
 namespace strandlog::broker {
@@ -12,6 +13,11 @@ namespace {
 constexpr uint64_t kMostLeftBytes = 4u << 20;  // of what is left, in one turn
 constexpr int64_t kLookAgainMs = 1000;
 constexpr int64_t kTurnMs = 10'000;  // where more are lacking than can be told
+constexpr int64_t kOtherCopiesMs = 300;  // after one broker's entries, for those of the others
+constexpr int64_t kCollectMs = 3000;     // without a new entry; `Mending` tries twice in this time
+constexpr size_t kMostGaps = 32;         // that one log asks for
+constexpr uint64_t kMostCollectedBytes = 256U << 20;  // beyond gaps, of all logs
+constexpr size_t kGapsInOneTurn = 1000;
 
 }  // namespace
 
@@ -22,6 +28,9 @@ void CutLogs::find_cut_logs() {
 }
 
 void CutLogs::tick() {
+  gaps_ = collected_bytes_ = 0;
+  for (const auto& [uid, gaps] : lacking_) gaps_ += gaps.size();
+  for (const auto& [uid, cut] : cut_) collected_bytes_ += cut.collected_bytes;
   for (auto next = cut_.begin(); next != cut_.end();) {
     auto& [uid, cut] = *next;
     if (!store_.replicas().contains(uid)) {  // deleted and forgotten
@@ -37,68 +46,123 @@ void CutLogs::tick() {
     if (state.fault || state.life == store::Life::kDead || !state.is_short()) {
       LOG(kInfo, "a log truncated by corruption is no longer waiting for its missing entries",
           kv("uid", uid), kv("last", state.last));
+      if (serves) {
+        replica->is_collecting = false;
+        replicas_.set_has_remnants(*replica, false);
+      }
       next = cut_.erase(next);
       continue;
     }
     // A leader that lives speaks first.
-    if (!serves || is_led || cut.next == Time{}) cut.next = turn_.now.plus_ms(kLookAgainMs);
-    const bool is_due = state.last != cut.last || turn_.now >= cut.next;
-    if (is_due && serves && !is_led && !store_.full()) {
-      cut = {state.last, turn_.now.plus_ms(kLookAgainMs)};
-      regain(*replica, state);
+    if (!serves || is_led || cut.next == Time{}) {
+      cut.next = turn_.now.plus_ms(kLookAgainMs);
+      cut.grown = turn_.now;
     }
+    const bool is_due = state.last != cut.last || turn_.now >= cut.next ||
+                        (serves && replica->group->may_fill_gaps());
+    if (is_due && serves && !is_led && !store_.full()) look_at(*replica, cut);
     ++next;
   }
 }
 
-// What its own journal still has comes first.
-void CutLogs::regain(Replica& replica, const store::ReplicaState& state) {
-  const Uid uid = replica.spec.uid;
-  const Index first = state.last.plus(1);
-  const Bytes remnant = store_.remnant(uid, first, 1);
-  Index end = state.had.last.plus(1);
-  if (!remnant.empty()) {
-    const EntryHeader next = decode_entry_header(remnant, replica.spec.group).value();
-    if (next.index > first) end = next.index;
-    if (next.index == first && next.chain == chain_after(state.chain, next)) {
-      lacking_.erase(uid);
-      replicas_.regain(replica, store_.remnant(uid, first, kMostLeftBytes));
-      return;  // where there is no room now, there will be
-    }
+void CutLogs::look_at(Replica& replica, Cut& cut) {
+  const store::ReplicaSpec& spec = replica.spec;
+  const std::vector<raft::Member>& voters = replica.group->membership().voters;
+  const auto alive = static_cast<size_t>(std::ranges::count_if(
+      voters, [&](const auto& one) { return one.uid == spec.uid || replicas_.alive(one.broker); }));
+  if (std::exchange(cut.voters_alive, alive) < alive || cut.last != replica.stored->last)
+    cut.grown = turn_.now;
+  if (std::exchange(cut.last, replica.stored->last) != replica.stored->last)
+    cut.collected_bytes = 0;
+  cut.next = turn_.now.plus_ms(kLookAgainMs);
+  if (replica.group->may_fill_gaps()) {
+    if (!regain(replica) && !fill_next_gap(replica, cut))
+      replicas_.set_has_remnants(replica, false);
+    return;
   }
-  lacking_[uid] = {uid, first, end, {}};
-  const raft::Membership& members = replica.group->membership();
-  if (members.voters.size() == 1 && members.outgoing.empty() && members.is_voter(uid))
-    continue_alone(replica);
+  lacking_.erase(spec.uid);
+  if (regain(replica) && replica.stored->last != cut.last) return;
+  for (const store::DamagedEntries& gap : store_.missing_entries(spec.uid, kMostGaps))
+    lacking_[spec.uid].push_back({spec.uid, gap.first, gap.end, {}});
+
+  const auto turns = static_cast<int64_t>(gaps_ > kGapsInOneTurn ? gaps_ / kGapsInOneTurn + 2 : 0);
+  replica.is_collecting =
+      voters.size() > 1 && turn_.now < cut.grown.plus_ms(kCollectMs + turns * kTurnMs);
+  if (replica.is_collecting) return;
+  replicas_.set_has_remnants(replica, true);
+  // A catalog that is being replayed may still have the decision about an earlier loss.
+  const CatalogPartition* partition =
+      broker_state_.is_registered ? catalog_.partition({spec.topic, spec.partition}) : nullptr;
+  const bool is_named = partition != nullptr && partition->find(spec.uid) != nullptr;
+  if (is_named && !partition->written_off.empty())
+    return continue_by_force(replica, cut, *partition);
+  if (alive == voters.size() && (is_named || spec.topic.is_nil())) ask_for_operator(replica);
 }
 
-void CutLogs::continue_alone(Replica& replica) {
-  const store::ReplicaSpec& spec = replica.spec;
+// Where there is no room now, there will be.
+bool CutLogs::regain(Replica& replica) {
   const store::ReplicaState& log = *replica.stored;
-  const CatalogPartition* partition = catalog_.partition({spec.topic, spec.partition});
-  // A catalog that is being replayed may still have the decision about an earlier loss.
-  if (!broker_state_.is_registered || partition == nullptr ||
-      partition->find(spec.uid) == nullptr ||
-      !partition->written_off.contains(CatalogPartition::kMissingEntries)) {
-    return reporter_.conditions().raise(
-        condition_kind("repair-needs-operator"),
-        "has lost entries of " + spec.topic_name + "/" + std::to_string(spec.partition) +
-            " that no other replica has: run `strandlog restore force`");
+  const Bytes remnant = store_.remnant(replica.spec.uid, log.last.plus(1), 1);
+  if (remnant.empty()) return false;
+  const EntryHeader next = decode_entry_header(remnant, replica.spec.group).value();
+  if (next.index != log.last.plus(1) || next.chain != chain_after(log.chain, next)) return false;
+  replicas_.regain(replica, store_.remnant(replica.spec.uid, next.index, kMostLeftBytes));
+  return true;
+}
+
+// The commands of an internal log may depend on those in the gap.
+bool CutLogs::fill_next_gap(Replica& replica, Cut& cut) {
+  const store::ReplicaState& log = *replica.stored;
+  if (is_internal_topic(replica.spec.topic_name)) return false;
+  const Bytes remnant = store_.remnant(replica.spec.uid, log.last.plus(1), kMostLeftBytes);
+  const bool has_queues = std::ranges::any_of(queue_names(catalog_), [&](const std::string& name) {
+    return find_subscription(catalog_, name, replica.spec.topic).has_value();
+  });
+  std::set<int64_t> whole = cut.whole_transactions;
+  std::vector<uint8_t> run = fill_gap(log, remnant, kMostLeftBytes, has_queues, whole);
+  if (run.empty()) return false;
+  const bool is_gap =
+      decode_entry_header(remnant, replica.spec.group).value().index > log.last.plus(1);
+  const auto open = log.producers.transactions().open();
+  if (!replicas_.regain(replica, Bytes::take(std::move(run)))) return true;
+  for (auto next = open.begin(); is_gap && next != open.end(); ++next) {
+    LOG(kWarn, "aborting a transaction whose outcome may lie in a gap",
+        kv("topic", replica.spec.topic_name), kv("partition", replica.spec.partition),
+        kv("producer", next->first), kv("first_offset", next->second.first_offset));
   }
-  // A later commit could take effect for an open transaction whose abort lay in the gap.
-  if (!is_internal_topic(spec.topic_name) && log.producers.transactions().open().empty()) {
-    const Bytes remnant = store_.remnant(spec.uid, log.last.plus(1), kMostLeftBytes);
-    if (std::vector<uint8_t> run = fill_gap(log, remnant, kMostLeftBytes); !run.empty()) {
-      replicas_.regain(replica, Bytes::take(std::move(run)));
-      return;
-    }
+  cut.whole_transactions = whole;
+  return true;
+}
+
+// GroupChanges begins the forced election of several replicas.
+void CutLogs::continue_by_force(Replica& replica, Cut& cut, const CatalogPartition& partition) {
+  const Uid uid = replica.spec.uid;
+  // The gap had only entries that were deleted or compacted later.
+  if (const auto start = store_.start_among_remnants(uid)) {
+    if (store_.may_trim()) replicas_.recover_start(replica, *start);
+    return;
   }
-  replicas_.give_up_missing_entries(spec.uid);
+  if (partition.copies_made().size() > 1 ||
+      !partition.written_off.contains(CatalogPartition::kMissingEntries))
+    return;
+  // The election's loss marker reports that a transaction may have lost its outcome.
+  if (replica.stored->producers.transactions().open().empty() && fill_next_gap(replica, cut))
+    return;
+  replicas_.give_up_missing_entries(uid, partition.replicas);
+}
+
+void CutLogs::ask_for_operator(const Replica& replica) {
+  const bool is_known = replica.stored->had.last != store::kUnknownEnd;
+  reporter_.conditions().raise(condition_kind("repair-needs-operator"),
+                               (is_known ? "has lost entries of " : "may have lost entries of ") +
+                                   replica.spec.topic_name + "/" +
+                                   std::to_string(replica.spec.partition) +
+                                   " that no other replica has: run `strandlog restore force`");
 }
 
 std::vector<wire::DamagedEntries> CutLogs::lacking(size_t most) const {
   std::vector<wire::DamagedEntries> all;
-  for (const auto& [uid, entries] : lacking_) all.push_back(entries);
+  for (const auto& [uid, gaps] : lacking_) all.insert(all.end(), gaps.begin(), gaps.end());
   if (all.size() <= most) return all;
   const auto turn = static_cast<uint64_t>(turn_.now.us / 1000 / kTurnMs);
   const auto first = static_cast<ptrdiff_t>(turn * most % all.size());
@@ -108,26 +172,36 @@ std::vector<wire::DamagedEntries> CutLogs::lacking(size_t most) const {
 }
 
 bool CutLogs::take(const wire::RaftMessage& message, const std::vector<Bytes>& frames) {
-  const auto lacks = lacking_.find(message.to);
-  if (lacks == lacking_.end() || lacks->second.first != message.prev.plus(1)) return false;
+  const auto gaps = lacking_.find(message.to);
+  if (gaps == lacking_.end() || message.prev.plus(1) < gaps->second.front().first) return false;
   Replica* replica = replicas_.find(message.to);
-  const bool is_its_own = replica && replica->group && replica->spec.group == message.group;
-  if (is_its_own) take(*replica, lacks->second, frames);
+  if (!replica || !replica->group || replica->stored->fault || replica->spec.group != message.group)
+    return true;
+  std::vector<uint8_t> run;
+  for (const Bytes& frame : frames) run.insert(run.end(), frame.view().begin(), frame.view().end());
+  if (take_whole_gap(*replica, gaps->second.front(), run)) return true;
+  // A part of a gap may be from a branch that was overwritten. A later term then replaces it.
+  const bool is_next = message.prev == replica->stored->last;
+  if ((!is_next && collected_bytes_ >= kMostCollectedBytes) ||
+      !store_.add_remnants(message.to, run))
+    return true;
+  Cut& cut = cut_.at(message.to);
+  cut.collected_bytes += run.size();
+  cut.grown = turn_.now;
+  cut.next = turn_.now.plus_ms(kOtherCopiesMs);
   return true;
 }
 
 // Only what stood there: it leads to what is left behind the damage, or to where the log ended.
-void CutLogs::take(Replica& replica, const wire::DamagedEntries& lacks,
-                   const std::vector<Bytes>& frames) {
-  std::vector<uint8_t> run;
-  const Bytes remnant = store_.remnant(lacks.uid, lacks.end, 1);
-  for (const Bytes& frame : frames) run.insert(run.end(), frame.view().begin(), frame.view().end());
+bool CutLogs::take_whole_gap(Replica& replica, const wire::DamagedEntries& gap, ByteView sent) {
+  std::vector<uint8_t> run(sent.begin(), sent.end());
+  const Bytes remnant = store_.remnant(gap.uid, gap.end, 1);
   run.insert(run.end(), remnant.view().begin(), remnant.view().end());
-  const auto whole = store::verify_run(run, replica.spec.group, lacks.first);
-  if (!whole.ok() || whole->last < lacks.first) return;
+  const auto whole = store::verify_run(run, replica.spec.group, gap.first);
+  if (!whole.ok() || whole->last < gap.first) return false;
   const LogEnd end{whole->terms.back().term, whole->last};
-  const bool stood_there = !remnant.empty() || end == store_.replicas().at(lacks.uid).had;
-  if (stood_there) replicas_.regain(replica, Bytes::take(std::move(run)));
+  const bool stood_there = !remnant.empty() || end == replica.stored->had;
+  return stood_there && replicas_.regain(replica, Bytes::take(std::move(run)));
 }
 
 }  // namespace strandlog::broker

@@ -1,8 +1,11 @@
 #include "broker/repair/gap_filler.h"
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
 #include "base/crc32c.h"
+#include "base/record_batch.h"
 
 namespace strandlog::broker {
 namespace {
@@ -32,6 +35,25 @@ class RunWriter {
     header.record_count = static_cast<uint32_t>(std::min<uint64_t>(offsets, INT32_MAX));
     add(header, {});
   }
+  /// No queue can decode it, so each one knows that it has lost state.
+  void add_lost_queue_state(const EntryHeader& like) {
+    EntryHeader header;
+    header.kind = EntryKind::kQueueChanges;
+    header.term = like.term;
+    header.append_time_ms = like.append_time_ms;
+    add(header, view_of("?"));
+  }
+  void add_abort(const EntryHeader& like, store::Marker marker) {
+    marker.commits = false;
+    std::vector<uint8_t> body = marker.encode(like.append_time_ms);
+    stamp_batch(body, end_, like.term);
+    EntryHeader header;
+    header.kind = EntryKind::kMarker;
+    header.term = like.term;
+    header.append_time_ms = like.append_time_ms;
+    header.record_count = 1;
+    add(header, body);
+  }
 
   Index last() const { return last_; }
   Offset end() const { return end_; }
@@ -46,35 +68,87 @@ class RunWriter {
   std::vector<uint8_t> run_;
 };
 
-// The gap may have had a transaction's marker, a compacted part or a queue's earlier changes.
-bool stands_alone(const EntryView& entry) {
-  const EntryKind kind = entry.header.kind;
-  return kind == EntryKind::kData
-             ? !store::transactional_producer_of(entry.body)
-             : kind == EntryKind::kConfiguration || kind == EntryKind::kLossMarker;
-}
+/// Follows the transactions through the entries after a gap. One that may have ended in a gap must
+/// not be committed by a later marker, because that could reveal aborted records.
+class GapFiller {
+ public:
+  GapFiller(const store::ReplicaState& log, bool has_queues, std::set<int64_t>& whole)
+      : run_(log),
+        transactions_(log.producers.transactions()),
+        has_queues_(has_queues),
+        whole_(whole) {
+    std::erase_if(whole_, [this](int64_t one) { return !transactions_.open().contains(one); });
+    for (const auto& [producer, transaction] : transactions_.open()) {
+      if (!whole_.contains(producer)) doubtful_.insert(producer);
+    }
+  }
+  RunWriter& run() { return run_; }
+
+  /// Adds a substitute for the next lost entry, so that the later ones keep their indexes.
+  void substitute(const EntryHeader& next) {
+    const uint64_t offsets = next.base_offset.value - run_.end().value;
+    if (offsets > 0) doubtful_.merge(std::exchange(whole_, {}));
+    if (offsets == 0 && has_queues_) return run_.add_lost_queue_state(next);
+    // One substitute must take the offsets that are left, and one may be needed for the queues.
+    const uint64_t needed = (offsets > 1 ? 2U : 1U) + (has_queues_ && offsets > 1 ? 1U : 0U);
+    const bool has_room = offsets > 0 && next.index > run_.last().plus(needed);
+    if (doubtful_.empty() || !has_room) return run_.add_blank(next, offsets);
+    // It has the serial of the producer's last marker, as the abort of an operator does.
+    const int64_t producer = doubtful_.extract(doubtful_.begin()).value();
+    const auto* ended = transactions_.last_ended(producer);
+    run_.add_abort(next, {producer, transactions_.open().at(producer).epoch,
+                          ended != nullptr ? ended->serial : 0});
+  }
+
+  void take(const EntryView& entry) {
+    const EntryHeader& header = entry.header;
+    const auto marker =
+        header.kind == EntryKind::kMarker ? store::Marker::decode(entry.body) : std::nullopt;
+    if (marker && doubtful_.erase(marker->producer) > 0) return run_.add_abort(header, *marker);
+    if (marker) whole_.erase(marker->producer);
+    if (marker || stands_alone(entry)) return run_.add(header, entry.body);
+    run_.add_blank(header, header.record_count);
+  }
+
+ private:
+  // The gap may have had a transaction's beginning or a compacted part.
+  bool stands_alone(const EntryView& entry) {
+    const EntryKind kind = entry.header.kind;
+    if (kind != EntryKind::kData)
+      return kind == EntryKind::kConfiguration || kind == EntryKind::kLossMarker ||
+             (has_queues_ && is_queue_state(kind));
+    const auto producer = store::transactional_producer_of(entry.body);
+    if (!producer) return true;
+    const bool opens = (entry.header.flags & EntryHeader::kOpensTransaction) != 0;
+    if (opens && !doubtful_.contains(*producer)) whole_.insert(*producer);
+    return whole_.contains(*producer);
+  }
+
+  RunWriter run_;
+  const store::TransactionTable& transactions_;
+  const bool has_queues_;
+  std::set<int64_t>& whole_;
+  std::set<int64_t> doubtful_;
+};
 
 }  // namespace
 
-std::vector<uint8_t> fill_gap(const store::ReplicaState& log, ByteView remnant, size_t max_bytes) {
-  RunWriter run(log);
+std::vector<uint8_t> fill_gap(const store::ReplicaState& log, ByteView remnant, size_t max_bytes,
+                              bool has_queues, std::set<int64_t>& whole_transactions) {
+  GapFiller filler(log, has_queues, whole_transactions);
+  RunWriter& run = filler.run();
   while (!remnant.empty() && run.bytes() < max_bytes) {
     const auto entry = decode_entry(remnant, log.spec.group);
     if (!entry.ok()) break;
     const EntryHeader& next = entry->header;
     if (next.index <= run.last() || next.base_offset < run.end() || next.term < log.end().term)
       break;
-    // Each lost entry gets a substitute, so that the later ones keep their indexes.
     if (next.index > run.last().plus(1)) {
-      run.add_blank(next, next.base_offset.value - run.end().value);
+      filler.substitute(next);
       continue;
     }
     if (next.base_offset != run.end()) break;
-    if (stands_alone(*entry)) {
-      run.add(next, entry->body);
-    } else {
-      run.add_blank(next, next.record_count);
-    }
+    filler.take(*entry);
     remnant = remnant.subspan(entry->whole.size());
   }
   return run.take();

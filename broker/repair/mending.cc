@@ -15,7 +15,6 @@ constexpr uint64_t kMostMended = 4u << 20;  // what is longer is copied with its
 constexpr size_t kMostMendReads = 16;
 constexpr int64_t kLongestCutWaitMs = 8000;  // others may have it once they have mended themselves
 constexpr size_t kMostAtOnce = 64;           // looked for in one turn
-constexpr size_t kMostTooLong = 10'000;
 
 }  // namespace
 
@@ -40,8 +39,7 @@ void Mending::send_in_turns(const Wanted& wanted, std::map<wire::DamagedEntries,
   const bool is_due = turn_.now >= sending.next && replicas_.alive(wanted.broker);
   if (!is_due || reads_.size() >= kMostMendReads || looked_for_ >= kMostAtOnce) return;
   ++looked_for_;
-  const bool may_soon = wanted.is_cut && !too_long_.contains(wanted.damage);
-  const int64_t longest_ms = may_soon ? kLongestCutWaitMs : kLongestWaitMs;
+  const int64_t longest_ms = wanted.is_cut ? kLongestCutWaitMs : kLongestWaitMs;
   sending.wait_ms = std::clamp(2 * sending.wait_ms, kFirstWaitMs, longest_ms);
   sending.next = turn_.now.plus_ms(sending.wait_ms);
   begin(wanted);
@@ -74,8 +72,12 @@ void Mending::begin(const Wanted& wanted) {
   mine.copy = copy->spec.uid;
   // Who lacks the end of a log knows what stood there, committed or not.
   if (!wanted.is_cut && copy->commit < last) return;
-  if (copy->group->last() < last) return send_remnant(mine);
-  store::ReadRequest request{mine.copy, mine.damage.first, last, kMostMended};
+  const store::ReplicaState& log = *copy->stored;
+  const Index first =
+      wanted.is_cut ? std::max(wanted.damage.first, log.start.index.plus(1)) : wanted.damage.first;
+  if (first > last) return;
+  if (log.last < first) return send_remnant(mine);
+  store::ReadRequest request{mine.copy, first, std::min(last, log.last), kMostMended};
   request.is_for_one = true;
   const uint64_t ticket = replicas_.new_ticket();
   store::ReadResult result;
@@ -96,11 +98,9 @@ void Mending::on_read(const store::ReadDone& event) {
 void Mending::send(const Wanted& wanted, store::ReadResult result) {
   const auto copy = replicas_.all().find(wanted.copy);
   if (copy == replicas_.all().end()) return;
-  if (result.first != wanted.damage.first || result.last.plus(1) != wanted.damage.end) {
-    if (too_long_.size() >= kMostTooLong) too_long_.clear();
-    too_long_.insert(wanted.damage);
-    return;
-  }
+  const bool is_whole =
+      result.first == wanted.damage.first && result.last.plus(1) == wanted.damage.end;
+  if (result.last < result.first || !(is_whole || wanted.is_cut)) return;
   wire::RaftMessage message;
   message.kind = wire::RaftMessage::Kind::kEntries;
   message.group = copy->second.spec.group;
@@ -116,15 +116,16 @@ void Mending::send_remnant(const Wanted& wanted) {
   const Bytes remnant = store_.remnant(wanted.copy, wanted.damage.first, kMostMended);
   store::ReadResult found;
   size_t bytes = 0;
-  while (bytes < remnant.size() && found.last.plus(1) != wanted.damage.end) {
+  while (bytes < remnant.size()) {
     const ByteView rest = remnant.view().subspan(bytes);
     const GroupId& group = replicas_.all().at(wanted.copy).spec.group;
     const EntryHeader header = decode_entry_header(rest, group).value();
+    if (header.index >= wanted.damage.end) break;
     if (bytes == 0) found.first = header.index;
     found.last = header.index;
     bytes += kEntryHeaderBytes + header.body_bytes;
   }
-  if (found.last.plus(1) != wanted.damage.end) return;  // once its own gap is filled, perhaps
+  if (bytes == 0) return;
   found.pieces = {remnant.slice(0, bytes)};
   send(wanted, std::move(found));
 }

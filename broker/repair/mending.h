@@ -75,7 +75,6 @@ class Mending {
   std::map<uint64_t, Wanted> reads_;  ///< by ticket
   std::map<wire::DamagedEntries, Sending> sent_;
   std::set<std::pair<Uid, Index>> left_;     ///< cannot be mended here
-  std::set<wire::DamagedEntries> too_long_;  ///< to be sent, or not all of it is here
   size_t looked_for_ = 0;                    ///< in this turn
   std::map<Uid, Uid> copies_;                ///< of this turn: which replica here has whose log
 };

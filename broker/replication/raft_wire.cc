@@ -14,6 +14,10 @@ struct Flatten {
     out.transfer = m.transfer;
     out.last = m.last;
     out.last_term = m.last_term;
+    out.forced = m.forced;
+    out.complete = m.complete;
+    out.hint = m.had.last;
+    out.hint_term = m.had.term;
   }
   void operator()(const raft::VoteAnswer& m) const {
     out.kind = Kind::kVoteAnswer;
@@ -58,7 +62,8 @@ struct Flatten {
 raft::Body body_of(const wire::RaftMessage& m) {
   switch (m.kind) {
     case Kind::kVoteRequest:
-      return raft::VoteRequest{m.pre, m.transfer, m.last, m.last_term};
+      return raft::VoteRequest{m.pre,      m.transfer,           m.last, m.last_term, m.forced,
+                               m.complete, {m.hint_term, m.hint}};
     case Kind::kVoteAnswer:
       return raft::VoteAnswer{m.pre, m.granted};
     case Kind::kAppend:

@@ -18,6 +18,12 @@ auto damage_of(const std::set<wire::DamagedEntries>& all, Uid uid) {
   return std::pair(all.lower_bound({uid, {}, {}, {}}), all.lower_bound({uid.plus(1), {}, {}, {}}));
 }
 
+std::vector<raft::Member> as_voters(const std::vector<wire::CatalogReplica>& replicas) {
+  wire::Configuration configuration;
+  configuration.voters = replicas;
+  return from_wire(configuration, Index{}).voters;
+}
+
 }  // namespace
 
 Replicas::Replicas(const BrokerConfig& config, store::Store& store, Peers& peers, Random& random)
@@ -45,14 +51,7 @@ void Replicas::open(Uid uid, bool active) {
     restored.memberships.push_back(from_wire(*configuration, kept.index));
   }
   if (restored.memberships.empty()) return on_fault(uid, "it has no configuration");
-  const raft::Membership& members = restored.memberships.back();
-  const bool is_alone =
-      members.voters.size() == 1 && members.outgoing.empty() && members.voters.front().uid == uid;
-  // The lost entries of a catalog may have added voters, and no other source would say so.
-  if (state.is_short() && is_alone && state.spec.topic.is_nil() && !peers_.remembered().empty()) {
-    return on_fault(uid, "its entries after " + std::to_string(state.last.value) +
-                             " are corrupt, and no other replica has them");
-  }
+  replica.is_collecting = state.is_short();
   restored.hard = {state.term, state.vote};
   restored.start = state.start.index;
   restored.start_term = state.start.term;
@@ -244,14 +243,18 @@ void Replicas::read_index(Replica& replica, uint64_t token) {
   host_.touch(replica.spec.uid);
 }
 
+// Its log cannot grow or take a later start afterwards.
+bool Replicas::may_begin_forced_election(const Replica& replica) const {
+  return replica.group != nullptr && !replica.is_collecting &&
+         !store_.start_among_remnants(replica.spec.uid);
+}
+
 void Replicas::go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left,
                           wire::ArchiveUse archive) {
   Replica* replica = find(uid);
-  if (!replica || !replica->group) return;
+  if (!replica || !may_begin_forced_election(*replica)) return;
   replica->archive_use = archive;
-  wire::Configuration configuration;
-  configuration.voters = left;
-  replica->group->go_on_with(from_wire(configuration, Index{}).voters);
+  replica->group->go_on_with(as_voters(left));
   host_.touch(uid);
 }
 
@@ -262,12 +265,26 @@ void Replicas::continue_alone(Uid uid) {
   host_.touch(uid);
 }
 
-void Replicas::give_up_missing_entries(Uid uid, wire::ArchiveUse archive) {
+void Replicas::give_up_missing_entries(Uid uid, const std::vector<wire::CatalogReplica>& all,
+                                       wire::ArchiveUse archive) {
   Replica* replica = find(uid);
-  if (!replica || !replica->group) return;
+  if (!replica || !may_begin_forced_election(*replica)) return;
   replica->archive_use = archive;
-  replica->group->give_up_missing_entries();
+  replica->group->give_up_missing_entries(as_voters(all));
   host_.touch(uid);
+}
+
+void Replicas::set_has_remnants(Replica& replica, bool has_remnants) {
+  replica.group->set_has_remnants(has_remnants);
+  host_.touch(replica.spec.uid);
+}
+
+void Replicas::set_missing(Uid uid, bool is_missing) {
+  if (is_missing) {
+    faulty_.insert(uid);
+  } else {
+    faulty_.erase(uid);
+  }
 }
 
 void Replicas::heard(BrokerId broker, BootId boot, uint64_t leaderships_lost, bool is_echo) {
@@ -526,11 +543,16 @@ void Replicas::carry_out(Replica& replica, const raft::Output& output, const Rec
 
 void Replicas::append_own(Replica& replica, EntryKind kind, Index index, ByteView body) {
   uint32_t records = 0;
+  int64_t time_ms = 0;
   if (kind == EntryKind::kLossMarker) {
     records = offsets_given_up(replica.stored->next_offset);
+    // Retention would delete it at once, and with it the only report of the loss.
+    const bool expires =
+        !replica.spec.topic.is_nil() && replica.spec.topic_name != wire::kGroupsTopic;
+    if (expires && replica.stored->last_append_time_ms == 0) time_ms = append_ms_;
   }
   EntryHeader header =
-      store_.append(replica.spec.uid, {kind, replica.group->term(), records, 0, body});
+      store_.append(replica.spec.uid, {kind, replica.group->term(), records, time_ms, body});
   CHECK(header.index == index);
   replica.uncommitted.push_back({header.index, 0, header.next_offset()});
 }

@@ -50,6 +50,7 @@ struct Replica {
   Time awaited_since;
   Offset high_watermark;  ///< after the last committed record, as far as known here
   Offset deleted_below;   ///< CatalogPartition::deleted_below
+  Offset offset_floor;    ///< CatalogPartition::offset_floor
   uint64_t uncommitted_bytes = 0;
   struct Uncommitted {
     Index index;
@@ -59,6 +60,8 @@ struct Replica {
   std::vector<Uncommitted> uncommitted;  ///< a leader's own appends
   std::string fault;
   bool is_held = false;
+  /// CutLogs: it still collects the entries that corruption took, so a forced election waits.
+  bool is_collecting = false;
   uint64_t changed_at = 0;  ///< in ticks: its last ReplicaEvent
   std::list<Replica*>::iterator change_place;
   bool has_follower_reads = false;      ///< a consumer has read it as a follower, since the start
@@ -89,6 +92,8 @@ struct Replica {
     return stored->start.has_remote() ||
            (!stored->trims.empty() && stored->trims.back().start.has_remote());
   }
+  /// It has won a forced election with this entry, so no log without the entry can win instead.
+  bool has_forced(Index index) const { return leads() && index < own_loss_marker; }
   bool leads() const { return group && group->role() == raft::Role::kLeader; }
   /// It leads, or it votes, has a leader, and is at most kMaxLagEntries behind that leader.
   bool is_caught_up() const {
@@ -202,7 +207,14 @@ class Replicas {
   /// As raft::Group::continue_alone().
   void continue_alone(Uid uid);
   /// As raft::Group::give_up_missing_entries().
-  void give_up_missing_entries(Uid uid, wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
+  void give_up_missing_entries(Uid uid, const std::vector<wire::CatalogReplica>& all,
+                               wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
+  /// The time for the loss marker of a log without any record.
+  void set_append_time(int64_t ms) { append_ms_ = ms; }
+  /// As raft::Group::set_has_remnants().
+  void set_has_remnants(Replica& replica, bool has_remnants);
+  /// The catalog names this replica, and the store does not have it. It then counts as faulty.
+  void set_missing(Uid uid, bool is_missing);
 
   void heard(BrokerId broker, BootId boot, uint64_t leaderships_lost, bool is_echo = true);
   bool is_heard(BrokerId broker) const { return host_.is_heard(broker); }
@@ -289,6 +301,7 @@ class Replicas {
   };
 
   void set_active(Replica& replica, bool is_live) const;
+  bool may_begin_forced_election(const Replica& replica) const;
   void index_group(const GroupId& group);
   void note_change(Replica& replica);
   bool in_service(Replica& replica);
@@ -359,6 +372,7 @@ class Replicas {
   uint64_t appends_refused_ = 0;
   uint64_t copied_bytes_ = 0;
   uint64_t ticks_ = 0;
+  int64_t append_ms_ = 0;
   bool are_partitions_held_ = false;
   bool has_ticked_ = false;  ///< since the last settle()
   struct {

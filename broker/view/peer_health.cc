@@ -232,11 +232,18 @@ bool PeerHealth::is_on_lost_disk(const raft::Member& member) const {
 bool PeerHealth::is_rotten_everywhere(const Replica& replica, Index index) const {
   const raft::Membership& members = replica.group->membership();
   const std::vector<raft::Member> all = members.all();
-  return index <= replica.commit && std::all_of(all.begin(), all.end(), [&](const auto& member) {
+  const bool is_forced = index > replica.commit && replica.has_forced(index);
+  const auto ends_before = [&](const raft::Member& member) {
+    return std::ranges::any_of(replica.group->status().peers, [&](const auto& peer) {
+      return peer.member.uid == member.uid && peer.has_no_more && peer.match < index;
+    });
+  };
+  return (index <= replica.commit || is_forced) &&
+         std::all_of(all.begin(), all.end(), [&](const auto& member) {
            const auto* told = told_of(self_.address.broker, member.broker, replicas_.damaged(),
                                       damaged_elsewhere_);
            return !members.is_voter(member.uid) || around(told, member.uid, index) ||
-                  is_on_lost_disk(member);
+                  is_on_lost_disk(member) || (is_forced && ends_before(member));
          });
 }
 

@@ -68,6 +68,7 @@ strandlog_test(broker_test
     partition/record_counts_test.cc
     partition/time_lookups_test.cc
     partition/trim_request_test.cc
+    repair/gap_filler_test.cc
     repair/scrub_test.cc
     replication/backlog_test.cc
     replication/commit_list_sender_test.cc

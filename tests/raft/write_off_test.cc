@@ -202,5 +202,87 @@ TEST(GroupGoesOn, OutlivesAConfigurationThatIsOverwritten) {
   EXPECT_EQ(group.group.membership(), members_of({1, 2}));
 }
 
+constexpr LogEnd kHad{Term{1}, Index{9}};
+
+void give_up(GroupTester& group) {
+  group.group.give_up_missing_entries(members_of({1, 2, 3}).voters);
+  group.take();
+}
+
+bool grants(GroupTester& group, VoteRequest request) {
+  request.pre = true;
+  group.receive(2, group.group.term().value + 1, request);
+  return std::get<VoteAnswer>(group.out.at_once.at(0).body).granted;
+}
+
+TEST(ForcedElection, ATruncatedVoterIgnoresItsFormerEndOnlyForAForcedCandidate) {
+  GroupTester group({.log = {1, 1}, .had = kHad});
+  const VoteRequest ordinary{.last = Index{3}, .last_term = Term{1}};
+  const VoteRequest forced{.last = Index{3}, .last_term = Term{1}, .forced = true};
+  EXPECT_FALSE(grants(group, forced)) << "it has not heard of the decision";
+
+  give_up(group);
+
+  EXPECT_FALSE(grants(group, ordinary));
+  EXPECT_TRUE(grants(group, forced));
+}
+
+TEST(ForcedElection, OfEqualLogsTheOneThatHadReachedFurtherWins) {
+  GroupTester group({.log = {1, 1}, .had = kHad});
+  give_up(group);
+
+  EXPECT_FALSE(grants(group, {.last = Index{2}, .last_term = Term{1}, .forced = true}));
+  EXPECT_TRUE(grants(group, {.last = Index{2}, .last_term = Term{1}, .forced = true, .had = kHad}));
+}
+
+TEST(ForcedElection, OnlyTheWinnerExtendsItsLogAndLeadsAfterThat) {
+  GroupTester group({.log = {1, 1}, .had = kHad});
+  group.group.set_has_remnants(true);
+  give_up(group);
+  group.group.regain(append_of(2, 1, {1}));
+  EXPECT_EQ(group.group.last(), Index{2});
+  campaign(group, 2, {2, 3});
+  for (const uint64_t voter : {2U, 3U})
+    group.receive(voter, group.group.term().value, VoteAnswer{.pre = false, .granted = true});
+  group.tick(100);
+  ASSERT_TRUE(group.group.may_fill_gaps());
+
+  Append remnant = append_of(2, 1, {1});
+  remnant.configurations = {members_of({1, 2, 3})};
+  remnant.configurations[0].index = Index{3};
+  group.group.regain(remnant);
+  group.take();
+  group.persist();
+  group.group.set_has_remnants(false);
+  group.take();
+
+  EXPECT_EQ(group.group.role(), Role::kLeader);
+  EXPECT_EQ(group.out.loss_marker, Index{5});
+}
+
+TEST(ForcedElection, EndsIfAnOrdinaryLeaderAppears) {
+  GroupTester group({.log = {1, 1}});
+  give_up(group);
+  group.receive(2, 2, append_of(2, 1, {2}));
+  group.persist();
+
+  campaign(group, 3, {3});
+  group.receive(3, 3, VoteAnswer{.pre = false, .granted = true});
+
+  EXPECT_EQ(group.group.role(), Role::kLeader);
+  EXPECT_EQ(group.out.loss_marker, std::nullopt);
+}
+
+TEST(ForcedElection, IsNotNeededIfOneOfTwoVotersIsIntact) {
+  GroupTester intact({.voters = {1, 2}, .log = {1, 1, 1}});
+  GroupTester one_of_three({.log = {1, 1, 1}});
+  GroupTester truncated({.voters = {1, 2}, .log = {1, 1}, .had = kHad});
+  intact.tick_until_campaign();
+  one_of_three.tick_until_campaign();
+
+  EXPECT_TRUE(grants(truncated, std::get<VoteRequest>(intact.out.at_once.at(0).body)));
+  EXPECT_FALSE(grants(truncated, std::get<VoteRequest>(one_of_three.out.at_once.at(0).body)));
+}
+
 }  // namespace
 }  // namespace strandlog::raft
