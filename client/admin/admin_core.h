@@ -136,8 +136,7 @@ class AdminCore {
   Result<wire::MetadataAnswer> what_is_known();
   std::vector<StrandedPartition> only_the_catalog();
   void judge_catalog(const wire::MetadataAnswer& metadata, StrandedPartition& stranded);
-  bool is_stranded(const wire::MetadataAnswer& metadata, const wire::TopicPartition& where,
-                   const wire::MetadataAnswer::Partition& partition);
+  bool is_stranded(const wire::MetadataAnswer& metadata, const wire::TopicPartition& where);
   std::map<std::string, std::set<BrokerId>> all_addresses(const wire::MetadataAnswer& metadata);
   Result<void> write_off_catalog(const wire::MetadataAnswer& metadata, bool dry_run,
                                  wire::ArchiveUse archive = {});

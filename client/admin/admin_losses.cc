@@ -43,10 +43,10 @@ StrandedPartition stranded_outline(const Answered& metadata, const std::string& 
   }
   const size_t replicas = partition.replicas.size();
   const auto& all = partition.replicas;
-  const bool is_damaged = !out.silent.empty() && !out.left.empty() &&
-                          std::all_of(all.begin(), all.end(), [&](const auto& replica) {
-                            return replica.lost || is_alive(metadata, replica.broker);
-                          });
+  const bool is_damaged =
+      !out.silent.empty() && std::all_of(all.begin(), all.end(), [&](const auto& replica) {
+        return replica.lost || is_alive(metadata, replica.broker);
+      });
   if (metadata.catalog_leader == BrokerId{}) {
     out.state = "catalog_first";
   } else if (is_damaged) {
@@ -57,6 +57,12 @@ StrandedPartition stranded_outline(const Answered& metadata, const std::string& 
     out.state = out.left.empty() ? "no_copy" : "ready";
   }
   return out;
+}
+
+void give_up_silent(StrandedPartition& stranded) {
+  stranded.state = "ready";
+  stranded.lost.insert(stranded.lost.end(), stranded.silent.begin(), stranded.silent.end());
+  stranded.silent.clear();
 }
 
 /// A broker that does not lead a partition speaks for its own copy alone.
@@ -105,14 +111,18 @@ Result<std::vector<StrandedPartition>> AdminCore::list_stranded() {
       if (!partition.created || partition.leader != BrokerId{}) continue;
       const wire::TopicPartition where{topic.id, partition.partition};
       const bool seems_whole = has_majority(*answer, partition);
-      if (seems_whole && !is_stranded(*answer, where, partition)) continue;  // it will elect one
+      if (seems_whole && !is_stranded(*answer, where)) continue;  // it will elect one
       for (const auto& replica : partition.replicas) copies.push_back({replica.broker, where});
       found[where] = stranded_outline(*answer, topic.name, partition);
       if (seems_whole) {
         if (partition.move) found[where].lost.push_back(number_of(partition.move->to));
         found[where].state = "ready";
       }
-      if (topic.name == kCatalogTopic) judge_catalog(*answer, found[where]);
+      if (topic.name == kCatalogTopic) {
+        judge_catalog(*answer, found[where]);
+      } else if (found[where].state == "damaged" && is_stranded(*answer, where)) {
+        give_up_silent(found[where]);
+      }
     }
   }
   for (const auto& item : ask_brokers(*answer, copies)) {
@@ -124,15 +134,11 @@ Result<std::vector<StrandedPartition>> AdminCore::list_stranded() {
   return out;
 }
 
-// Metadata shows neither a sole replica that has lost entries, nor a learner whose disk was lost
-// when the group may have given it a vote.
-bool AdminCore::is_stranded(const Answered& metadata, const wire::TopicPartition& where,
-                            const Answered::Partition& partition) {
-  const bool is_alone = partition.replicas.size() == 1;
-  if (!partition.move && !is_alone) return false;
+// Metadata shows neither replicas that have lost entries, nor a learner whose disk was lost when
+// the group may have given it a vote.
+bool AdminCore::is_stranded(const Answered& metadata, const wire::TopicPartition& where) {
   if (where == wire::TopicPartition{}) return write_off_catalog(metadata, true).ok();
-  return metadata.catalog_leader != BrokerId{} && (is_alone || partition.move->made) &&
-         operate(wire::WriteOffRequest{where, true}).ok();
+  return metadata.catalog_leader != BrokerId{} && operate(wire::WriteOffRequest{where, true}).ok();
 }
 
 // Its tables were lost as well: what else there is will be known once it has a leader.
@@ -147,9 +153,7 @@ std::vector<StrandedPartition> AdminCore::only_the_catalog() {
 // the others' brokers now.
 void AdminCore::judge_catalog(const Answered& metadata, StrandedPartition& stranded) {
   stranded.state = write_off_catalog(metadata, true).ok() ? "ready" : "broker_silent";
-  if (stranded.state != "ready") return;
-  stranded.lost.insert(stranded.lost.end(), stranded.silent.begin(), stranded.silent.end());
-  stranded.silent.clear();
+  if (stranded.state == "ready") give_up_silent(stranded);
 }
 
 // Every broker that any of them knows. One that has moved is known under several addresses.

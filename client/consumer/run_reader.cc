@@ -120,9 +120,9 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
         public_error(
             strandlog::Code::kLost,
             std::string(header->record_count <= kLossMarkerOffsets
-                            ? "records were lost before a link or a backup could copy them,"
-                            : "a majority of this partition's replicas was lost, and with them any "
-                              "records they held") +
+                            ? "records were lost to corruption, or before a link or a backup could "
+                              "copy them,"
+                            : "a forced recovery gave up any records that no replica had left,") +
                 " from offset " + std::to_string(begin)),
         position, out);
     out.events.back().gap_begin = begin;

@@ -80,7 +80,6 @@ def test_an_only_replica_comes_back(archive):
             k.dev("start", broker)
             await_plan(k, topic, 2)
             c.require(topic.encode() in k.on_cluster("backup", "create", code=7).stderr, "it is not old")
-            k.on_cluster("restore", "force", "--yes", "--without-archive", code=7)
             k.on_cluster("restore", "force", "--yes")
             await_health(k)
         expect_whole(k)

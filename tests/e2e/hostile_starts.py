@@ -64,7 +64,9 @@ class Spoiled:
         return os.path.join(self.copy, name)
 
     def lose_journal(self):
-        """As after a restore that forgot it."""
+        """As after a restore that forgot it, and the files that would replace it."""
+        for name in ("END", "METADATA"):
+            os.unlink(self.path(name))
         for name in os.listdir(self.path("journal")):
             os.unlink(self.path("journal/" + name))
 

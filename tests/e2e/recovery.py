@@ -237,7 +237,7 @@ def test_rounds_lost_in_each_journal_come_from_the_others():
         c.wait_for("led, and every replica in sync again", lambda: k.in_sync("t", 3))
         for broker in markers:
             with open(os.path.join(k.dir, f"broker-{broker}.log"), encoding="utf-8") as log:
-                c.require("log truncated at corruption in the journal" in log.read(), f"broker {broker}")
+                c.require("event=journal-corrupt" in log.read(), f"broker {broker}")
         c.require(k.uids("t") == before, f"replicas {before} are {k.uids('t')}")
         with open(k.consume("t", 0), "rb") as back:
             lines = back.read().splitlines()
@@ -280,6 +280,9 @@ def test_untrusted_store_is_set_aside():
                  lose_whose_it_is), 1):
             k.dev("kill", 3)
             harm(k.data(3))
+            for name in ("END", "METADATA"):  # with them, the broker would do without its journal
+                if os.path.exists(path := os.path.join(k.data(3), name)):
+                    os.unlink(path)
             began = time.monotonic()
             k.dev("start", 3)
             c.wait_for(f"whole again after {harm.__name__}", lambda: k.in_sync("t", 3), began=began)
@@ -403,7 +406,7 @@ def test_survivor_has_not_saved_its_catalog():
 
 
 def test_only_copy_is_wiped():
-    """Nothing is left to go on from: the operator hears so at once."""
+    """Nothing is left to continue from, so the partition starts again empty, behind a gap."""
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", "-p", "1", "-r", "1")
         broker = c.wait_for("a leader", lambda: k.leader("t"))
@@ -412,9 +415,9 @@ def test_only_copy_is_wiped():
         k.dev("start", broker)
         c.wait_for("the plan says that no copy is left", lambda: b'"no_copy"' in k.on_cluster(
             "restore", "plan", "-o", "json", code=None).stdout)
-        told = k.on_cluster("restore", "force", "--yes", code=7)
-        c.require(b"no replica is left" in told.stderr and b"recovered" not in told.stdout, f"{told}")
-        k.on_cluster("topic", "delete", "t")
+        told = k.on_cluster("restore", "force", "--yes")
+        c.require(b"no replica is left" in told.stdout and b"recovered" in told.stdout, f"{told}")
+        k.on_cluster("cat", "t", code=7)
         c.wait_for("well again", lambda: k.on_cluster("health", code=None).returncode == 0)
 
 

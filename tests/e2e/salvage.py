@@ -109,6 +109,113 @@ def test_a_single_broker_continues_with_the_records_after_a_hole():
         assert offsets(k, 7) == expected
 
 
+def test_a_second_hole_needs_a_second_decision():
+    with Daemons() as k:
+        fill(k)
+        for round_ in range(2):
+            later = [b"later-%d-%d" % (round_, n) for n in range(3)]
+            for record in later:
+                k.produce("t", record + b"\n")
+            k.stop()
+            zero(k, 1, later[1], later[1])
+            k.start()
+            wait_for_operator(k, b"t/0")
+            k.on_cluster("restore", "force", "--yes")
+            k.wait_healthy()
+            assert later[2] in offsets(k, 7)
+
+
+def test_a_single_broker_without_its_journal_keeps_what_its_segments_have():
+    settings = ["--journal.file.bytes=1MiB", "--journal.max.bytes=20MiB"]
+    records = [b"%03d" % n + b"x" * 100_000 for n in range(60)] + [b"only in the journal"]
+    with Daemons() as k:
+        k.start(1, *settings)
+        k.wait_healthy()
+        k.on_cluster("topic", "create", "t", "-p", "1")
+        for record in records:
+            k.produce("t", record + b"\n", "-z", "none")
+        k.stop()
+        for path in pathlib.Path(k.data(1), "journal").iterdir():
+            path.unlink()
+        exported = k.run("log", "cat", k.data(1), "t", code=8).stdout.split()
+        assert 50 < len(exported) < len(records) and exported == records[: len(exported)]
+        k.start(1, *settings)
+        wait_for_operator(k, b"t/0")
+        k.on_cluster("restore", "force", "--yes")
+        k.produce("t", b"new\n")
+        assert k.on_cluster("cat", "t", code=None).stdout.split() == [*exported, b"new"]
+
+
+def test_a_replica_without_any_trace_is_rebuilt():
+    with Daemons(3) as k:
+        fill(k)
+        k.on_cluster("topic", "create", "unseen-name", "-p", "1")
+        k.produce("unseen-name", b"record\n")
+        c.wait_for("all have it", lambda: k.has_whole_log("unseen-name", 1, 2, 3))
+        old = k.uids("unseen-name")[3, 0]
+        end = pathlib.Path(k.data(3), "END")
+        recorded = end.read_bytes()
+        k.produce("t", b"more\n")
+        c.wait_for("the end is recorded again", lambda: end.read_bytes() != recorded)
+        k.processes[3].kill()
+        k.processes[3].wait()
+        os.remove(os.path.join(k.data(3), "METADATA"))
+        zero(k, 3, b"unseen-name")
+        k.start(3)
+        c.wait_for("it is rebuilt", lambda: k.is_rebuilt("unseen-name", 3, old))
+        k.wait_healthy()
+        assert "set-aside" not in k.log(3)
+
+
+def test_a_partition_that_starts_empty_twice_uses_no_offset_again():
+    with Daemons(3) as k:
+        fill(k)
+        k.on_cluster("topic", "create", "lone", "-p", "1", "-r", "1")
+        used = []
+        for _ in range(3):
+            if used:
+                broker = k.leader("lone")
+                k.stop(broker)
+                shutil.rmtree(k.data(broker))
+                k.start(broker)
+                c.wait_for(
+                    "a plan", lambda: b"no replica" in k.on_cluster("restore", "plan", code=None).stdout
+                )
+                k.on_cluster("restore", "force", "--yes")
+                k.wait_healthy()
+            k.produce("lone", b"record\n")
+            used.append(k.json("partition", "describe", "lone/0")["high_watermark"])
+        assert used[0] < used[1] < used[2]
+        k.on_cluster("cat", "lone", code=7)
+
+
+def test_a_loss_of_all_records_stays_reported():
+    with Daemons() as k:
+        fill(k)
+        k.stop()
+        zero(k, 1, RECORDS[0])
+        k.start(1, "--retention.check.interval=100ms")
+        wait_for_operator(k, b"t/0")
+        k.on_cluster("restore", "force", "--yes")
+        k.on_cluster("topic", "set", "other", "retention.ms=1s", "--yes")
+        c.wait_for("retention has run", lambda: not k.lines("other"))
+        k.on_cluster("cat", "t", code=7)
+
+
+def test_brokers_that_have_quarantined_their_data_advise_no_new_cluster():
+    with Daemons(3) as k:
+        fill(k)
+        for broker in (1, 2, 3):
+            k.stop(broker)
+            shutil.rmtree(os.path.join(k.data(broker), "journal"))
+        for broker in (1, 2, 3):
+            k.start(broker)
+        c.wait_for("all say why", lambda: all("quarantined" in k.state(broker) for broker in (1, 2, 3)))
+        for command in (["health"], ["topic", "list"]):
+            done = k.on_cluster("--timeout", "1s", *command, code=None)
+            assert b"cluster init" not in done.stdout + done.stderr
+
+
 def test_a_lost_end_is_reported_and_its_offsets_are_not_reused():
     with Daemons() as k:
         fill(k)
@@ -151,6 +258,7 @@ def test_an_internal_log_continues_after_a_hole(log):
         change("lost-name")
         k.stop()
         zero(k, 1, b"lost-name")
+        os.remove(os.path.join(k.data(1), "METADATA"))  # it has a copy of the catalog's entries
         k.start()
         c.wait_for("a plan", lambda: log.encode() in k.on_cluster("restore", "plan", code=None).stdout)
         k.on_cluster("restore", "force", "--yes")
@@ -226,6 +334,7 @@ def test_a_lost_partition_keeps_only_its_own_quarantined_replica():
         for file in pathlib.Path(k.data(3), "journal").iterdir():
             file.unlink()
         shutil.copytree(k.path("journal"), os.path.join(k.data(3), "journal"), dirs_exist_ok=True)
+        os.remove(os.path.join(k.data(3), "END"))  # so that the directory is stale, not corrupt
         k.start(3)
         c.wait_for("whole again", lambda: k.is_rebuilt("t", 3, old))
         assert os.listdir(os.path.join(k.data(3), "lost"))

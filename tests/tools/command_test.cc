@@ -169,7 +169,7 @@ TEST(CommandErrors, SuggestStartingABrokerOnlyWhenNoneResponded) {
   const auto invocation = parse({"topic", "list"});
   const auto hint = [&](Code code) { return explained(*invocation, Error{code, "x"}).text; };
   EXPECT_THAT(hint(Code::kUnreachable), HasSubstr("strandlog dev up"));
-  EXPECT_THAT(hint(Code::kBlank), HasSubstr("strandlog cluster init"));
+  EXPECT_THAT(hint(Code::kBlank), HasSubstr("strandlog explain blank"));
   EXPECT_THAT(hint(Code::kNoLeader), HasSubstr("strandlog health"));
   EXPECT_THAT(hint(Code::kBusy), ::testing::Not(HasSubstr("strandlog dev")));
 }

@@ -69,7 +69,8 @@ constexpr Explanation kExplanations[] = {
      "Stop the broker first: the log commands only read the data directory of a stopped broker."},
     {Code::kBlank, "The broker is not initialized: it does not belong to a cluster yet.",
      "For a new cluster, run strandlog cluster init -s A,B,C once. To join an existing cluster, "
-     "set the broker's seeds."},
+     "set the broker's seeds. A broker that has quarantined its data waits for its old cluster: "
+     "do not initialize it."},
     {Code::kFaulty, "This replica is out of service because its data is corrupt.",
      "No action is needed: the cluster rebuilds it from the other replicas. See strandlog restore "
      "status."},

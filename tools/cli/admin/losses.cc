@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "base/version.h"
 #include "tools/cli/admin/orphans.h"
 #include "tools/cli/admin/partition.h"
 #include "tools/cli/backup/recovering.h"
@@ -26,7 +27,7 @@ std::string what_to_do(const std::string& state) {
       {"broker_silent", "start its brokers, with their data or with an empty data directory"},
       {"damaged", "corrupt on a running broker: see docs/runbooks/recovery.md"},
       {"catalog_first", "the catalog must be recovered first"},
-      {"no_copy", "no replica is left: start its original disk, or see docs/runbooks/recovery.md"}};
+      {"no_copy", "no replica is left: start its original disk, or force it to start again empty"}};
   const auto found = kWords.find(state);
   return found == kWords.end() ? state : found->second;
 }
@@ -196,11 +197,25 @@ bool has_no_copy(const client::StrandedPartition& partition) {
   return partition.state == "no_copy";
 }
 
+bool knows_used_offsets(client::Admin& admin) {
+  const auto cluster = admin.describe_cluster();
+  return cluster.ok() && cluster->feature_level >= kLevelSalvage;
+}
+
+/// Gives the partition an empty replica on one of its brokers. The recovery can follow once that
+/// is made.
+void add_empty_replica(client::Admin& admin, const client::StrandedPartition& partition) {
+  for (const int32_t broker : partition.silent.empty() ? partition.lost : partition.silent) {
+    if (admin.move_replica(partition.topic, partition.partition, broker, broker).ok()) return;
+  }
+}
+
 /// Gives up for whatever is ready; done when nothing is left that has a copy. Some are ready only
 /// when others are done: the catalog has to hear of new disks before it can tell what was on the
 /// old ones.
 Result<Step> go_on(const Invocation& invocation, client::Admin& admin, ArchivedRecords& archive,
-                   Stranded& stranded, Recovered& recovered) {
+                   const std::set<std::string>& to_empty, Stranded& stranded,
+                   Recovered& recovered) {
   ASSIGN(stranded, list_stranded(invocation, admin));
   const bool has_controller =
       std::ranges::count(stranded, "__catalog", &client::StrandedPartition::topic) == 0;
@@ -223,10 +238,13 @@ Result<Step> go_on(const Invocation& invocation, client::Admin& admin, ArchivedR
     if (partition.state == "ready" || has_no_copy(partition)) {
       ASSIGN(archived, archive.take(partition));
     }
-    is_done &= has_no_copy(partition) && !archived.has_records;
+    const bool starts_empty = partition.state != "ready" && !archived.has_records &&
+                              to_empty.contains(stranded_name(partition));
+    is_done &= has_no_copy(partition) && !archived.has_records && !starts_empty;
+    if (starts_empty && archived.waiting.empty()) add_empty_replica(admin, partition);
     if (!archived.waiting.empty()) {
       state = archived.waiting;
-    } else if (partition.state == "ready" || archived.has_records) {
+    } else if (partition.state == "ready" || archived.has_records || starts_empty) {
       state = what_to_do("ready");
       const auto done = lift(admin.write_off(partition.topic, partition.partition, archive.use()));
       if (!done.ok() && done.error().code != Code::kConflict) return done.error();
@@ -278,15 +296,27 @@ Result<Exit> force(Invocation& invocation) {
         "Forced recovery permanently discards any records after the end of the longest surviving "
         "replica\nand of the archive, even if they were acknowledged. Consumers see a gap, and new "
         "offsets start "
-        "after it.\nThe lost replicas can never rejoin.\n" +
+        "after it.\nThe lost replicas can never rejoin.\n"
+        "A replica with a corrupt journal also keeps its intact records beyond `up to`. A "
+        "transaction that is open at such\na gap is aborted in that partition, and groups lose "
+        "the offsets that they committed after one.\n" +
         effects;
   }
   if (act && !effects.empty()) invocation.note(effects.substr(0, effects.size() - 1));
   Stranded left;
   if (act) {
     Recovered recovered;
+    std::set<std::string> to_empty;  // only what the plan has shown without a replica
+    for (const auto& partition : *stranded) {
+      // That deletes a faulty replica, whose records can still be exported.
+      const bool is_given_up =
+          partition.state == "damaged" && partition.left.empty() &&
+          std::ranges::count(invocation.positionals, stranded_name(partition)) > 0;
+      if (has_no_copy(partition) || is_given_up) to_empty.insert(stranded_name(partition));
+    }
+    if (!to_empty.empty() && !knows_used_offsets(admin)) to_empty.clear();
     TRY(wait_until_done(
-        invocation, [&] { return go_on(invocation, admin, archive, left, recovered); },
+        invocation, [&] { return go_on(invocation, admin, archive, to_empty, left, recovered); },
         "run this command again"));
     archive.request_restore_point();
     abort_orphans(admin, recovered);
@@ -358,8 +388,8 @@ std::vector<Command> loss_commands() {
            asking({{Exit::kDone, "every affected partition has a leader"},
                    {Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing was discarded"},
                    {Exit::kPartial,
-                    "some partitions have no replica left, or a config was refused; the others "
-                    "have a leader"}}),
+                    "a partition that the plan did not show has no replica left, or a config was "
+                    "refused; the others have a leader"}}),
        .handler = force},
   };
 }

@@ -67,8 +67,7 @@ Result<Offsets> offsets_before_end(client::Client& client, const PositionText& p
 
 /// Advice to start a broker fits only when none has responded.
 const char* retry_hint(Code code) {
-  if (code == Code::kBlank)
-    return "\n  the cluster is not initialized; run: strandlog cluster init -s A,B,C";
+  if (code == Code::kBlank) return "\n  see: strandlog explain blank";
   if (code == Code::kBusy) return "\n  a limit was reached; see: strandlog explain busy";
   if (code != Code::kUnreachable && code != Code::kTimeout)
     return "\n  check the cluster: strandlog health      wait longer: --timeout 30s";

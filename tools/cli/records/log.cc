@@ -262,11 +262,39 @@ Result<TopicId> choose_topic(Invocation& invocation, const store::Inspection& in
   return newest;
 }
 
-bool is_in_open_transaction(const store::InspectedEntry& one) {
+/// The transactional batches after a gap in the journal whose commit follows without another gap.
+/// For any other one, the marker that aborted it may be lost.
+class CommittedRemnants {
+ public:
+  void take(const store::InspectedEntry& one) {
+    const EntryHeader& header = one.entry.header;
+    if (header.index <= one.log.last) return;
+    const Place place{one.replica.uid, header.index};
+    if (std::exchange(last_, place) != Place{place.first, header.index.previous()}) open_.clear();
+    if (header.kind == EntryKind::kData) {
+      if (const auto producer = store::transactional_producer_of(one.entry.body))
+        open_[*producer].push_back(place);
+    } else if (header.kind == EntryKind::kMarker) {
+      const auto marker = store::Marker::decode(one.entry.body);
+      const auto ended = open_.extract(marker ? marker->producer : -1);
+      if (ended && marker->commits) committed_.insert(ended.mapped().begin(), ended.mapped().end());
+    }
+  }
+  bool has(const store::InspectedEntry& one) const {
+    return committed_.contains({one.replica.uid, one.entry.header.index});
+  }
+
+ private:
+  using Place = std::pair<Uid, Index>;
+  Place last_;
+  std::map<int64_t, std::vector<Place>> open_;
+  std::set<Place> committed_;
+};
+
+bool is_in_open_transaction(const store::InspectedEntry& one, const CommittedRemnants& committed) {
   if (one.entry.header.kind != EntryKind::kData) return false;
-  // After a gap, the marker that aborted it may be lost.
   if (one.entry.header.index > one.log.last)
-    return store::transactional_producer_of(one.entry.body).has_value();
+    return store::transactional_producer_of(one.entry.body) && !committed.has(one);
   const auto& open = one.log.producers.transactions().open();
   const auto found = open.find(store::transactional_producer_of(one.entry.body).value_or(-1));
   return found != open.end() && found->second.first_index <= one.entry.header.index;
@@ -278,9 +306,14 @@ Result<Exit> cat_log(Invocation& invocation) {
   const std::string& directory = invocation.positionals[0];
   const bool prints_all = invocation.values.flag("all");
   DeletedRecords deleted;
+  CommittedRemnants committed;
   ASSIGN(auto inspection,
          store::inspect_directory(
-             directory, [&](const store::InspectedEntry& one) { deleted.take(one.entry); },
+             directory,
+             [&](const store::InspectedEntry& one) {
+               deleted.take(one.entry);
+               committed.take(one);
+             },
              [](const store::ReplicaSpec& spec) { return spec.topic_name == "__catalog"; }));
   ASSIGN(const TopicId id, choose_topic(invocation, inspection));
   uint64_t written = 0, gaps = 0, hidden = 0;
@@ -298,7 +331,7 @@ Result<Exit> cat_log(Invocation& invocation) {
     auto position = static_cast<int64_t>(begin.value);
     reader.read(SIZE_MAX, position, found);
     const auto start = static_cast<int64_t>(deleted.below({id, entry.replica.partition}).value);
-    const bool is_open = !is_compacted && is_in_open_transaction(entry);
+    const bool is_open = !is_compacted && is_in_open_transaction(entry, committed);
     hidden += std::erase_if(found.records, [&](const auto& one) {
       return !prints_all && (is_open || one.offset < start);
     });
