@@ -29,6 +29,7 @@ add_library(sim STATIC
   injector_disks.cc
   injector_machines.cc
   injector_network.cc
+  journal_holes.cc
   kafka_consumers.cc
   kafka_link.cc
   kafka_workload.cc

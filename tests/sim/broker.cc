@@ -122,6 +122,7 @@ void SimBroker::turn(uint64_t boot) {
     return begins_anew ? begin_anew() : end_by_itself(*p.shard->failure());
   }
   if (p.shard->stopped()) {
+    (void)p.store->record_end().ok();
     (void)directory_.state.flush().ok();
     return kill();
   }

@@ -125,6 +125,8 @@ class SimBroker {
   /// One of the next writes to the segments of a replica is told to be done, and is not, or lies
   /// elsewhere.
   bool lead_astray(Dice& dice);
+  /// A test has damaged its disk.
+  void note_rot() { directory_.rots = true; }
   bool has_older_copy() const { return has_older_copy_; }
   bool rots() const { return directory_.rots; }
   /// Its journal was corrupted after the start of this process.

@@ -243,6 +243,14 @@ void rot_a_round_head(const SimBroker& broker, FakeDisk& disk, Uid uid, Index af
   disk.flip(scan->files[victim.file].path, victim.position + 20);
 }
 
+// A replica may find the entries again, in its segments or after their lost head.
+void expect_no_leader_without(Story& story, LogEnd acknowledged) {
+  const size_t leader = story.leader_now(0);
+  story.expect(leader == 0 || story.cluster.broker(leader).store().term_at(
+                                  story.uid(leader, 0), acknowledged.last) == acknowledged.term,
+               "somebody leads without what was acknowledged");
+}
+
 // What one follower and the leader acknowledged is in the follower's damaged journal; the leader
 // dies, and the other follower never had it.
 Violations rot_in_a_followers_journal() {
@@ -258,6 +266,7 @@ Violations rot_in_a_followers_journal() {
   Uid uid = story.uid(hurt, 0);
   Index before = story.replica(hurt, 0).last;
   story.send(0, 20);
+  const LogEnd acknowledged = story.replica(hurt, 0).end();
   story.kill(hurt);
   rot_a_round_head(story.cluster.broker(hurt), story.disk(hurt), uid, before);
   story.kill(leader);
@@ -265,7 +274,7 @@ Violations rot_in_a_followers_journal() {
   story.start(late);
   story.expect(story.replica(hurt, 0).is_short(), "its log was not cut");
   story.wait_ms(10'000);
-  story.expect(story.leader_now(0) == 0, "somebody leads without what was acknowledged");
+  expect_no_leader_without(story, acknowledged);
   story.start(leader);
   story.send(0, 10);
   story.expect(story.uid(hurt, 0) == uid, "a replica was replaced");
@@ -411,12 +420,13 @@ Violations a_round_goes_astray(FakeDisk::Astray how) {
   Uid uid = story.uid(hurt, 0);
   story.disk(hurt).lead_astray(how, 3, "journal");
   story.send(0, 20);
+  const LogEnd acknowledged = story.replica(hurt, 0).end();
   story.kill(hurt);
   story.kill(leader);
   story.start(hurt);
   story.start(late);
   story.wait_ms(10'000);
-  story.expect(story.leader_now(0) == 0, "somebody leads without what was acknowledged");
+  expect_no_leader_without(story, acknowledged);
   story.start(leader);
   story.send(0, 10);
   story.read();

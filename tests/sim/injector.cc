@@ -142,6 +142,8 @@ bool Injector::befalls(Fault fault, SimBroker& one, Dice& dice) {
       return cluster_.can_spare(one) && one.lose_sector(dice);
     case Fault::kAstray:
       return cluster_.can_spare(one) && one.lead_astray(dice);
+    case Fault::kHole:
+      return make_hole_soon(one, dice);
     case Fault::kMove:
       return move_last(dice);
     case Fault::kClone:

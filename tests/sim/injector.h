@@ -64,6 +64,8 @@ class Injector {
   /// Everybody else is up and remembers of its store what it was after that round.
   bool others_know_more(const SimBroker& broker, RoundNumber round);
   bool rot(SimBroker& broker, Dice& dice);
+  bool make_hole(SimBroker& broker, Dice& dice);
+  bool make_hole_soon(SimBroker& broker, Dice& dice);
   bool move_last(Dice& dice);
   bool pause(SimBroker& broker, int64_t us);
   bool sleepwalk(SimBroker& broker, Dice& dice);

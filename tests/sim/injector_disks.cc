@@ -1,5 +1,6 @@
 // What befalls disks: they stall, fill up, fail, rot, and lose what was not flushed.
 #include "tests/sim/injector.h"
+#include "tests/sim/journal_holes.h"
 
 namespace strandlog::sim {
 namespace {
@@ -10,6 +11,30 @@ constexpr int kFailureLooks = 100;
 }  // namespace
 
 bool Injector::rot(SimBroker& one, Dice& dice) { return cluster_.can_spare(one) && one.rot(dice); }
+
+bool Injector::make_hole(SimBroker& one, Dice& dice) {
+  if (!one.is_up() || !cluster_.can_spare(one)) return false;
+  const Promises promises = promises_of(one);
+  one.kill();
+  const bool has_hole = erase_recent_commits(one, dice);
+  cluster_.note(one.host() + (has_hole ? " has a hole in its journal" : " is killed"));
+  if (!one.start()) down_for_a_while(one, dice);
+  if (const std::string broken = broken_promise(promises, one); !broken.empty())
+    cluster_.violated(broken);
+  return has_hole;
+}
+
+// To have an election, it kills the busiest leader.
+bool Injector::make_hole_soon(SimBroker& one, Dice& dice) {
+  if (dice.percent(40)) return make_hole(one, dice);
+  kill(busy_leader(), dice);
+  cluster_.watch().await_vote([this, dice](const VoteSeen& vote) mutable {
+    later(dice.between(300, 300'000), [this, &voter = broker_on(vote.host), dice]() mutable {
+      if (make_hole(voter, dice)) ++counts_[Fault::kHole];
+    });
+  });
+  return false;
+}
 
 bool Injector::stall_disk(SimBroker& one, Dice& dice) {
   one.stall_disk(dice.between(100, 5'000));

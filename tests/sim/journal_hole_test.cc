@@ -3,7 +3,9 @@
 
 #include <algorithm>
 
-#include "store/journal/journal_scan.h"
+#include "store/engine/inspect.h"
+#include "tests/sim/journal_holes.h"
+#include "tests/sim/simulation.h"
 #include "tests/sim/story.h"
 
 namespace strandlog::sim {
@@ -13,23 +15,8 @@ broker::BrokerConfig without_checkpoints() {
   broker::BrokerConfig config = Story::small_files();
   config.store.journal_file_bytes = 4U << 20;
   config.store.journal_max_bytes = 32U << 20;
+  config.store.segment_bytes = config.store.tail_cache_bytes = 4U << 20;  // no second copies
   return config;
-}
-
-RoundNumber newest_commit(Story& story, size_t broker) {
-  store::FakeDisk image = story.disk(broker);
-  image.end_process(0);
-  return store::scan_journal(image, story.cluster.broker(broker).store_id()).value().highest;
-}
-
-/// Of a broker that is down.
-void erase_commits(Story& story, size_t broker, RoundNumber after, RoundNumber last) {
-  store::FakeDisk image = story.disk(broker);
-  const auto scan = store::scan_journal(image, story.cluster.broker(broker).store_id()).value();
-  for (const auto& [number, found, ends_hole] : scan.chain) {
-    if (found && number > after && number <= last)
-      story.disk(broker).flip(scan.files[found->file].path, found->position);
-  }
 }
 
 // Each broker loses all that it wrote in another period, in which the leader has changed.
@@ -39,19 +26,19 @@ std::vector<std::string> each_journal_has_a_hole(uint64_t seed) {
   std::map<size_t, std::pair<RoundNumber, RoundNumber>> holes;
   for (const size_t broker : {1U, 2U, 3U}) {
     story.wait_ms(1000);
-    holes[broker].first = newest_commit(story, broker);
+    holes[broker].first = newest_commit(story.cluster.broker(broker));
     story.send(0, 2 + static_cast<int>(dice.below(10)));
     story.make_leader(1 + dice.below(3), static_cast<int>(dice.below(2)));
     story.send(1, static_cast<int>(dice.below(10)));
     story.wait_ms(1000);
-    holes[broker].second = newest_commit(story, broker);
+    holes[broker].second = newest_commit(story.cluster.broker(broker));
   }
   story.send(1, 1);
   story.wait_ms(1000);
   for (const auto& [broker, hole] : holes) {
     const store::ReplicaState before = story.replica(broker, 0);
     story.kill(broker);
-    erase_commits(story, broker, hole.first, hole.second);
+    erase_commits(story.cluster.broker(broker), hole.first, hole.second);
     story.start(broker);
     if (!story.cluster.violations().empty()) return story.cluster.violations();
     const store::ReplicaState& after = story.replica(broker, 0);
@@ -71,6 +58,119 @@ TEST(JournalHoles, InEveryJournalHealWithoutAnOperator) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     SCOPED_TRACE(seed);
     tell([&] { return each_journal_has_a_hole(seed); });
+  }
+}
+
+TEST(JournalHoles, InSeededRunsLeaveEveryPromiseIntact) {
+  int runs = 0;
+  for (uint64_t seed = 1; runs < 3; ++seed) {
+    const Plan plan = draw_plan(seed);
+    if (plan.brokers != 3 || plan.replication != 3 ||
+        std::ranges::count(plan.drawn, Fault::kHole) == 0)
+      continue;
+    ++runs;
+    EXPECT_EQ(simulate(plan).violations, std::vector<std::string>()) << "seed " << seed;
+  }
+}
+
+/// The value of each record of partition 0, by its offset.
+std::map<uint64_t, std::string> records_on(SimBroker& broker) {
+  store::FakeDisk image = broker.disk();
+  image.end_process(0);
+  std::map<uint64_t, std::string> records;
+  const auto visit = [&](const store::InspectedEntry& one) {
+    if (one.replica.topic_name == "t" && one.replica.partition == 0 &&
+        one.entry.header.kind == EntryKind::kData)
+      records[one.entry.header.base_offset.value].assign(one.entry.body.begin(),
+                                                         one.entry.body.end());
+  };
+  EXPECT_TRUE(store::inspect(image, broker.store_id(), visit).ok());
+  return records;
+}
+
+void force_what_is_ready(Story& story) {
+  for (int i = 0; i < 60; ++i) {
+    story.wait_ms(500);
+    const auto stranded = story.cluster.admin().list_stranded();
+    if (!stranded.ok()) continue;
+    for (const auto& one : *stranded) {
+      if (one.state == "ready")
+        (void)story.cluster.admin().write_off(one.topic, one.partition).ok();
+    }
+  }
+}
+
+// The holes overlap, reach the journal's end, or leave only a voter that lags.
+std::vector<std::string> no_journal_is_complete(uint64_t seed) {
+  Story story(3, without_checkpoints());
+  Dice dice(seed);
+  const size_t lagging = seed % 3 == 0 ? 1 + dice.below(3) : 0;
+  std::vector<std::map<size_t, RoundNumber>> steps(7);
+  for (size_t step = 0; step < steps.size(); ++step) {
+    if (step == 2 && lagging != 0) story.kill(lagging);
+    story.send(0, 1 + static_cast<int>(dice.below(3)));
+    story.wait_ms(1500);
+    for (const size_t broker : {1U, 2U, 3U})
+      steps[step][broker] = newest_commit(story.cluster.broker(broker));
+  }
+  std::map<uint64_t, std::string> all;
+  std::map<uint64_t, std::string> intact;
+  for (const size_t broker : {1U, 2U, 3U}) story.kill(broker);
+  for (const size_t broker : {1U, 2U, 3U}) {
+    SimBroker& one = story.cluster.broker(broker);
+    all.merge(records_on(one));
+    if (broker != lagging)
+      erase_commits(one, steps[dice.below(3)][broker], steps[3 + dice.below(4)][broker]);
+    intact.merge(records_on(one));
+    story.start(broker);
+  }
+  story.wait_ms(10'000);
+  story.expect(story.leader_now(0) == 0,
+               "I66: a partition has dropped records without an operator");
+  force_what_is_ready(story);
+  story.send(0, 1);
+  story.wait_ms(3000);
+  for (const size_t broker : {1U, 2U, 3U}) {
+    std::map<uint64_t, std::string> now = records_on(story.cluster.broker(broker));
+    story.expect(!now.empty() && now.rbegin()->first > all.rbegin()->first,
+                 "I66: an offset is used twice");
+    if (!now.empty()) now.erase(std::prev(now.end()));
+    story.expect(now == intact, "I66: a record with a good copy is lost");
+  }
+  return story.cluster.violations();
+}
+
+// The only complete log has a corrupt body, and the others have lost their ends before that entry.
+std::vector<std::string> the_winner_has_a_corrupt_entry() {
+  Story story(3, without_checkpoints());
+  story.wait_ms(1500);
+  const RoundNumber second = newest_commit(story.cluster.broker(2));
+  const RoundNumber third = newest_commit(story.cluster.broker(3));
+  story.send(0, 5);
+  story.send(1, 1);
+  story.wait_ms(1500);
+  for (const size_t broker : {1U, 2U, 3U}) story.kill(broker);
+  const std::string body = records_on(story.cluster.broker(1)).at(2);
+  const std::string path = "journal/00000001.jnl";
+  const std::vector<uint8_t> journal = story.disk(1).bytes_of(path);
+  story.disk(1).flip(path, std::string(journal.begin(), journal.end()).find(body) + 100);
+  story.cluster.broker(1).note_rot();
+  erase_commits(story.cluster.broker(2), second, RoundNumber{UINT64_MAX});
+  erase_commits(story.cluster.broker(3), third, RoundNumber{UINT64_MAX});
+  for (const size_t broker : {1U, 2U, 3U}) story.start(broker);
+  force_what_is_ready(story);
+  story.send(0, 1);
+  story.wait_ms(3000);
+  story.expect(records_on(story.cluster.broker(2)).size() == 5, "I66: a record is lost");
+  return story.cluster.violations();
+}
+
+TEST(JournalHoles, BesideACorruptEntryEndInALeader) { tell(the_winner_has_a_corrupt_entry); }
+
+TEST(JournalHoles, ThatNobodyCanFillCostOnlyTheirRecords) {
+  for (uint64_t seed = 1; seed <= 12; ++seed) {
+    SCOPED_TRACE(seed);
+    tell([&] { return no_journal_is_complete(seed); });
   }
 }
 

@@ -48,8 +48,9 @@ constexpr Named kNames[] = {
     {Fault::kClone, "clone"},
     {Fault::kUnreadable, "unreadable"},
     {Fault::kAstray, "astray"},
+    {Fault::kHole, "hole"},
 };
-constexpr size_t kDrawnLate = 6;  // the last of them
+constexpr size_t kDrawnLate = 7;  // the last of them
 
 void draw_knobs(Dice& dice, broker::BrokerConfig& config) {
   store::StoreOptions& store = config.store;

@@ -42,6 +42,7 @@ enum class Fault {
   kClone,        ///< a broker starts once more, elsewhere, from a copy of its directory
   kUnreadable,   ///< a sector of a segment cannot be read, where all groups can spare its disk
   kAstray,  ///< a write to a segment is told to be done, and is lost or somewhere else; as kRot
+  kHole,    ///< a broker dies, often just after a vote, and loses group commits in a row; as kRot
 };
 const char* name_of(Fault fault);
 const std::vector<Fault>& all_faults();
