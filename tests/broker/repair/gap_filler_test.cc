@@ -40,7 +40,8 @@ std::string filled(const std::string& kept, const std::string& lost, const std::
   store::TransactionTable whole;
   std::vector<uint8_t> remnant;
   EntryHeader header;
-  for (const char letter : kept + lost + rest) {
+  const std::string all = kept + lost + rest;
+  for (const char letter : all) {
     const std::vector<uint8_t> body = batch_of(letter);
     header.kind = letter < 'a' ? EntryKind::kMarker : EntryKind::kData;
     const bool opens = (letter == 'a' || letter == 'b') && !whole.open().contains(letter);
