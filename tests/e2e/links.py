@@ -537,7 +537,9 @@ def test_a_copy_keeps_the_records_that_a_forced_recovery_of_its_source_has_lost(
     """Retention removes the recovery's gap before the link sees it."""
     with c.Cluster(3, {"retention.check.interval": "200ms"}) as source, with_sources(1) as copy:
         lose_a_copied_record(source, copy)
+        source.on_cluster("topic", "set", "t", "retention.ms=1s", "--yes")
         c.wait_for("the gap is deleted", lambda: source.partitions("t")[0]["start"])
+        source.on_cluster("topic", "set", "t", "retention.ms=7d")
         copy.dev("resume", 1)
         require_stopped_with_the_record(copy)
 
