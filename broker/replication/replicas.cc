@@ -502,7 +502,10 @@ void Replicas::carry_out(Replica& replica, const raft::Output& output, const Rec
     forget_damage(uid);
     if (!in_service(replica)) return;
   }
-  if (output.truncate_from) store_.truncate(uid, *output.truncate_from);
+  if (output.truncate_from) {
+    forget_damage(uid, *output.truncate_from, replica.stored->last);
+    store_.truncate(uid, *output.truncate_from);
+  }
   if (!in_service(replica)) return;
   if (output.append_first && received) append_received(replica, *received, *output.append_first);
   if (!replica.group) return;
