@@ -122,6 +122,8 @@ TEST(Losses, SayWhoIsMissedAndWhoHasDamage) {
   one.partition().replicas[0].lost = true;
   one.partition().replicas[2].faulty = true;
   const auto state = [&] { return one.admin().list_stranded()->at(0).state; };
+  EXPECT_EQ(state(), "ready") << "the controller would give up the faulty replica";
+  one.refusal = strandlog::Code::kConflict;
   EXPECT_EQ(state(), "damaged");
   one.broker(3).alive = false;
   EXPECT_EQ(state(), "broker_silent");
