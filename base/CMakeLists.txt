@@ -19,6 +19,7 @@ strandlog_library(base
     record_batch.cc
     system_env.cc
     text_file.cc
+    transaction_marker.cc
     usable_cores.cc
   DEPS Threads::Threads
   PRIVATE_DEPS fmt::fmt spdlog::spdlog PkgConfig::STRANDLOG_LZ4 PkgConfig::STRANDLOG_ZSTD ZLIB::ZLIB Snappy::snappy

@@ -1,7 +1,6 @@
 #include "store/transactions.h"
 
 #include <algorithm>
-#include <array>
 
 #include "base/endian.h"
 #include "base/mutant.h"
@@ -17,17 +16,6 @@ using Transaction = TransactionTable::Transaction;
 constexpr size_t kBatchAttributesAt = 21;
 constexpr size_t kBatchProducerAt = 43;
 constexpr size_t kBatchEpochAt = 51;
-
-// A marker has one record. Its key is a version and the type. Its value is a version, Kafka's
-// coordinator epoch, and the serial.
-constexpr size_t kMarkerKeyBytes = 4;
-constexpr size_t kMarkerValueBytes = 14;
-constexpr size_t kMarkerKeyAt = kBatchHeaderBytes + 5;
-constexpr size_t kMarkerValueAt = kMarkerKeyAt + kMarkerKeyBytes + 1;
-constexpr size_t kMarkerBytes = kMarkerValueAt + kMarkerValueBytes + 1;
-constexpr size_t kMaxGapMarkerBytes = kMarkerBytes + 4;  // with the longest offset delta
-constexpr size_t kTypeInKey = 3;
-constexpr size_t kSerialInValue = 6;
 
 void put_transaction(FieldWriter& writer, const Transaction& one) {
   writer.varint(static_cast<uint64_t>(one.producer)).varint(static_cast<uint16_t>(one.epoch));
@@ -45,28 +33,6 @@ void get_transactions(FieldReader& reader, const Add& add) {
 }
 
 }  // namespace
-
-std::vector<uint8_t> Marker::encode(int64_t timestamp_ms, int32_t offsets) const {
-  std::array<uint8_t, kMarkerKeyBytes> key{};
-  key[kTypeInKey] = commits ? 1 : 0;
-  std::array<uint8_t, kMarkerValueBytes> value{};
-  store_be<uint64_t>(value.data() + kSerialInValue, serial);
-  BatchBuilder builder;
-  builder.skip(offsets - 1);
-  CHECK(builder.add({.timestamp_ms = timestamp_ms, .key = key, .value = value}).ok());
-  constexpr uint16_t kAttributes = BatchHeader::kTransactional | BatchHeader::kControl;
-  return builder.build(Codec::kNone, {producer, epoch, -1, kAttributes}).value();
-}
-
-std::optional<Marker> Marker::decode(ByteView body) {
-  const auto header = decode_batch_header(body);
-  if (!header.ok() || body.size() < kMarkerBytes || body.size() > kMaxGapMarkerBytes)
-    return std::nullopt;
-  body = body.last(kMarkerBytes);
-  return Marker{header->producer_id, header->producer_epoch,
-                load_be<uint64_t>(body.data() + kMarkerValueAt + kSerialInValue),
-                body[kMarkerKeyAt + kTypeInKey] == 1};
-}
 
 std::optional<int64_t> transactional_producer_of(ByteView batch) {
   if (batch.size() < kBatchHeaderBytes) return std::nullopt;

@@ -7,29 +7,12 @@
 #include <vector>
 
 #include "base/entry.h"
+#include "base/transaction_marker.h"
 
 namespace strandlog::store {
 
 class FieldReader;
 class FieldWriter;
-
-/// The body of an entry of kind kMarker: a Kafka control batch.
-struct Marker {
-  /// No producer has this ID. Its markers take the offsets at which a link's source has no
-  /// committed record.
-  static constexpr int64_t kGapProducer = INT64_MAX;
-
-  int64_t producer = -1;
-  int16_t epoch = 0;
-  /// The coordinator's number for the transaction. It rises with each one of a producer.
-  uint64_t serial = 0;
-  bool commits = false;
-  bool operator==(const Marker&) const = default;
-
-  /// Its control record has the last of the offsets.
-  std::vector<uint8_t> encode(int64_t timestamp_ms, int32_t offsets = 1) const;
-  static std::optional<Marker> decode(ByteView body);
-};
 
 /// The producer of a transactional batch. `batch` needs only its header.
 std::optional<int64_t> transactional_producer_of(ByteView batch);

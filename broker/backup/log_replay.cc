@@ -198,7 +198,7 @@ Async<> LogReplay::abort_transactions() {
   const auto& open = log_.producers.transactions().open();
   while (open.lower_bound(kRestoredProducer) != open.end() &&
          !is_mutant(Mutant::kRestoreLeavesTransactionsOpen)) {
-    const store::Marker abort{open.rbegin()->first, open.rbegin()->second.epoch};
+    const Marker abort{open.rbegin()->first, open.rbegin()->second.epoch};
     const std::vector<uint8_t> body = abort.encode(log_.last_append_time_ms);
     AWAIT_TRY(await_room(body.size()));
     CO_TRY(append(EntryKind::kMarker, 1, body));

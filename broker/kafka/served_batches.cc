@@ -50,7 +50,7 @@ void mark_empty_end(kafka::Records& records, Offset end) {
 
   records.pieces.pop_back();
   if (last > header->base_offset) records.pieces.push_back(Bytes::take(without_last_offset(batch)));
-  constexpr store::Marker kGap{.producer = store::Marker::kGapProducer, .commits = true};
+  constexpr Marker kGap{.producer = Marker::kGapProducer, .commits = true};
   // A link compares markers by their timestamps, unless one has none.
   std::vector<uint8_t> marker = kGap.encode(-1);
   set_base_offset(marker, last);

@@ -60,7 +60,7 @@ Result<void> CopiedEntries::add(const std::vector<FetchedBatch>& batches) {
 }
 
 void CopiedEntries::add_gap(Offset to, int64_t timestamp_ms) {
-  constexpr store::Marker kGap{.producer = store::Marker::kGapProducer, .commits = true};
+  constexpr Marker kGap{.producer = Marker::kGapProducer, .commits = true};
   if (is_mutant(Mutant::kLinkDropsGaps)) end = std::max(end, to);
   while (end < to) {
     const uint32_t offsets = next_gap_piece(end, to);

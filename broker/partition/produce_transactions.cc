@@ -78,9 +78,9 @@ Result<Index> Produce::append_marker(Replica& replica, const wire::WriteMarkersR
   TRY(Replicas::check_second_voter(replica));
   const store::TransactionTable& transactions = replica.stored->producers.transactions();
   const auto* ended = transactions.last_ended(request.producer);
-  store::Marker marker{request.producer, request.epoch, request.serial, request.commits};
+  Marker marker{request.producer, request.epoch, request.serial, request.commits};
+  const auto open = transactions.open().find(request.producer);
   if (request.serial == 0) {
-    const auto open = transactions.open().find(request.producer);
     if (open == transactions.open().end())
       return Error{Code::kConflict, "producer " + std::to_string(request.producer) +
                                         " has no open transaction in this partition"};
@@ -93,8 +93,10 @@ Result<Index> Produce::append_marker(Replica& replica, const wire::WriteMarkersR
   }
   // The partition has refused the transaction's records, and the next offset is the source's.
   if (const CatalogTopic* topic = catalog_.stored_topic(replica.spec.topic);
-      topic && is_linked(*topic) && !transactions.open().contains(request.producer))
+      topic && is_linked(*topic) && open == transactions.open().end())
     return replica.commit;
+  marker.has_lost_outcome = !marker.commits && open != transactions.open().end() &&
+                            spans_forced_recovery(replica, open->second);
   const std::vector<uint8_t> body = marker.encode(turn_.wall_ms);
   // Readers wait for the marker, so it may use the disk's reserve.
   TRY(store_.room_to_follow(kEntryHeaderBytes + body.size()));

@@ -76,7 +76,9 @@ RecordChunk::RecordChunk(const Input& input) : begin_(input.from), end_(input.fr
       } else if (content != EntryContent::kNothing) {
         end_ = std::max(end_, header.next_offset());
       }
-      has_loss_ |= content == EntryContent::kLostOffsets;
+      has_loss_ |= content == EntryContent::kLostOffsets ||
+                   (content == EntryContent::kTransactionMarker &&
+                    Marker::decode(entry.body).value_or(Marker{}).has_lost_outcome);
       return true;
     });
   }

@@ -121,16 +121,7 @@ bool CutLogs::fill_next_gap(Replica& replica, Cut& cut) {
   std::set<int64_t> whole = cut.whole_transactions;
   std::vector<uint8_t> run = fill_gap(log, remnant, kMostLeftBytes, has_queues, whole);
   if (run.empty()) return false;
-  const bool is_gap =
-      decode_entry_header(remnant, replica.spec.group).value().index > log.last.plus(1);
-  const auto open = log.producers.transactions().open();
-  if (!replicas_.regain(replica, Bytes::take(std::move(run)))) return true;
-  for (auto next = open.begin(); is_gap && next != open.end(); ++next) {
-    LOG(kWarn, "aborting a transaction whose outcome may lie in a gap",
-        kv("topic", replica.spec.topic_name), kv("partition", replica.spec.partition),
-        kv("producer", next->first), kv("first_offset", next->second.first_offset));
-  }
-  cut.whole_transactions = whole;
+  if (replicas_.regain(replica, Bytes::take(std::move(run)))) cut.whole_transactions = whole;
   return true;
 }
 
@@ -145,7 +136,7 @@ void CutLogs::continue_by_force(Replica& replica, Cut& cut, const CatalogPartiti
   if (partition.copies_made().size() > 1 ||
       !partition.written_off.contains(CatalogPartition::kMissingEntries))
     return;
-  // The election's loss marker reports that a transaction may have lost its outcome.
+  // The election's loss marker keeps producers from continuing a transaction that stays open.
   if (replica.stored->producers.transactions().open().empty() && fill_next_gap(replica, cut))
     return;
   replicas_.give_up_missing_entries(uid, partition.replicas);

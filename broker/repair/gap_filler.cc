@@ -43,8 +43,9 @@ class RunWriter {
     header.append_time_ms = like.append_time_ms;
     add(header, view_of("?"));
   }
-  void add_abort(const EntryHeader& like, store::Marker marker) {
+  void add_abort(const EntryHeader& like, Marker marker) {
     marker.commits = false;
+    marker.has_lost_outcome = true;
     std::vector<uint8_t> body = marker.encode(like.append_time_ms);
     stamp_batch(body, end_, like.term);
     EntryHeader header;
@@ -74,6 +75,7 @@ class GapFiller {
  public:
   GapFiller(const store::ReplicaState& log, bool has_queues, std::set<int64_t>& whole)
       : run_(log),
+        group_(log.spec.group),
         transactions_(log.producers.transactions()),
         has_queues_(has_queues),
         whole_(whole) {
@@ -84,10 +86,54 @@ class GapFiller {
   }
   RunWriter& run() { return run_; }
 
-  /// Adds a substitute for the next lost entry, so that the later ones keep their indexes.
+  /// Adds substitutes for the lost entries before `rest`, so that the later ones keep their indexes.
+  void pass_gap(const EntryHeader& next, ByteView rest, size_t max_bytes) {
+    if (next.base_offset > run_.end()) doubtful_.merge(std::exchange(whole_, {}));
+    trust_surviving_markers(rest);
+    while (next.index > run_.last().plus(1) && run_.bytes() < max_bytes) substitute(next);
+  }
+
+  void take(const EntryView& entry) {
+    const EntryHeader& header = entry.header;
+    if (header.kind == EntryKind::kData) return take_batch(header, entry.body);
+    const auto marker = marker_in(entry);
+    if (marker && doubtful_.erase(marker->producer) > 0) return run_.add_abort(header, *marker);
+    if (marker) whole_.erase(marker->producer);
+    // A trim may list a compacted part that is lost.
+    const bool stands_alone = marker || header.kind == EntryKind::kConfiguration ||
+                              header.kind == EntryKind::kLossMarker ||
+                              (has_queues_ && is_queue_state(header.kind));
+    if (stands_alone) return run_.add(header, entry.body);
+    run_.add_blank(header, header.record_count);
+  }
+
+ private:
+  static std::optional<Marker> marker_in(const EntryView& entry) {
+    return entry.header.kind == EntryKind::kMarker ? Marker::decode(entry.body) : std::nullopt;
+  }
+
+  uint64_t last_serial(int64_t producer) const {
+    const auto* ended = transactions_.last_ended(producer);
+    return ended != nullptr ? ended->serial : 0;
+  }
+
+  // If a producer's next marker has the next serial, no other marker of it is lost.
+  void trust_surviving_markers(ByteView rest) {
+    for (std::set<int64_t> unseen = doubtful_; !unseen.empty() && !rest.empty();) {
+      const auto entry = decode_entry(rest, group_);
+      if (!entry.ok()) return;
+      rest = rest.subspan(entry->whole.size());
+      if ((entry->header.flags & EntryHeader::kOpensTransaction) != 0)
+        unseen.erase(store::transactional_producer_of(entry->body).value_or(-1));
+      const auto marker = marker_in(*entry);
+      if (marker && unseen.erase(marker->producer) > 0 &&
+          marker->serial == last_serial(marker->producer) + 1)
+        whole_.insert(doubtful_.extract(marker->producer));
+    }
+  }
+
   void substitute(const EntryHeader& next) {
     const uint64_t offsets = next.base_offset.value - run_.end().value;
-    if (offsets > 0) doubtful_.merge(std::exchange(whole_, {}));
     if (offsets == 0 && has_queues_) return run_.add_lost_queue_state(next);
     // One substitute must take the offsets that are left, and one may be needed for the queues.
     const uint64_t needed = (offsets > 1 ? 2U : 1U) + (has_queues_ && offsets > 1 ? 1U : 0U);
@@ -95,36 +141,19 @@ class GapFiller {
     if (doubtful_.empty() || !has_room) return run_.add_blank(next, offsets);
     // It has the serial of the producer's last marker, as the abort of an operator does.
     const int64_t producer = doubtful_.extract(doubtful_.begin()).value();
-    const auto* ended = transactions_.last_ended(producer);
-    run_.add_abort(next, {producer, transactions_.open().at(producer).epoch,
-                          ended != nullptr ? ended->serial : 0});
+    run_.add_abort(next, {producer, transactions_.open().at(producer).epoch, last_serial(producer)});
   }
 
-  void take(const EntryView& entry) {
-    const EntryHeader& header = entry.header;
-    const auto marker =
-        header.kind == EntryKind::kMarker ? store::Marker::decode(entry.body) : std::nullopt;
-    if (marker && doubtful_.erase(marker->producer) > 0) return run_.add_abort(header, *marker);
-    if (marker) whole_.erase(marker->producer);
-    if (marker || stands_alone(entry)) return run_.add(header, entry.body);
-    run_.add_blank(header, header.record_count);
-  }
-
- private:
-  // The gap may have had a transaction's beginning or a compacted part.
-  bool stands_alone(const EntryView& entry) {
-    const EntryKind kind = entry.header.kind;
-    if (kind != EntryKind::kData)
-      return kind == EntryKind::kConfiguration || kind == EntryKind::kLossMarker ||
-             (has_queues_ && is_queue_state(kind));
-    const auto producer = store::transactional_producer_of(entry.body);
-    if (!producer) return true;
-    const bool opens = (entry.header.flags & EntryHeader::kOpensTransaction) != 0;
-    if (opens && !doubtful_.contains(*producer)) whole_.insert(*producer);
-    return whole_.contains(*producer);
+  // The first batch that is left of a transaction opens it.
+  void take_batch(EntryHeader header, ByteView body) {
+    const auto producer = store::transactional_producer_of(body);
+    const bool opens = producer && !doubtful_.contains(*producer) && whole_.insert(*producer).second;
+    header.flags = opens ? EntryHeader::kOpensTransaction : 0;
+    run_.add(header, body);
   }
 
   RunWriter run_;
+  const GroupId group_;
   const store::TransactionTable& transactions_;
   const bool has_queues_;
   std::set<int64_t>& whole_;
@@ -144,7 +173,8 @@ std::vector<uint8_t> fill_gap(const store::ReplicaState& log, ByteView remnant, 
     if (next.index <= run.last() || next.base_offset < run.end() || next.term < log.end().term)
       break;
     if (next.index > run.last().plus(1)) {
-      filler.substitute(next);
+      if (run.bytes() > 0) break;  // `log` describes the transactions only up to the first gap
+      filler.pass_gap(next, remnant, max_bytes);
       continue;
     }
     if (next.base_offset != run.end()) break;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/entry.h"
+#include "base/transaction_marker.h"
 #include "client/rpc/error.h"
 
 namespace strandlog::client {
@@ -78,6 +79,21 @@ bool RunReader::is_aborted(const EntryHeader& header, ByteView body) const {
          found->second <= header.base_offset;
 }
 
+void RunReader::pass_marker(const EntryHeader& header, ByteView body, int64_t& position,
+                            Polled& out) const {
+  position = signed_offset(header.next_offset());
+  const auto marker = Marker::decode(body);
+  if (!marker || !marker->has_lost_outcome) return;
+  // A reader of uncommitted records misses only the record that the abort may have replaced.
+  const auto hidden = aborted_.find({marker->producer, header.base_offset});
+  gap(signed_offset(hidden == aborted_.end() ? header.base_offset : hidden->second), position,
+      public_error(strandlog::Code::kLost,
+                   "a forced recovery aborted the transaction of producer " +
+                       std::to_string(marker->producer) +
+                       ", because it may have lost its outcome or some records"),
+      position, out);
+}
+
 // Makes the next entry's records the current ones, or skips it.
 void RunReader::next_entry(int64_t& position, Polled& out) {
   records_.clear();
@@ -128,8 +144,8 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
     out.events.back().gap_begin = begin;
     return;
   }
-  if (content == EntryContent::kTransactionMarker || content == EntryContent::kGroupOffsets ||
-      is_aborted(*header, body)) {
+  if (content == EntryContent::kTransactionMarker) return pass_marker(*header, body, position, out);
+  if (content == EntryContent::kGroupOffsets || is_aborted(*header, body)) {
     position = end;
     return;
   }

@@ -58,6 +58,7 @@ class RunReader {
   const FetchedRun& run() const { return run_; }
 
  private:
+  void pass_marker(const EntryHeader& header, ByteView body, int64_t& position, Polled& out) const;
   void next_entry(int64_t& position, Polled& out);
   bool is_aborted(const EntryHeader& header, ByteView body) const;
   void emit(const RecordView& record, Polled& out) const;

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/transaction_marker.h"
 #include "tests/client/entries.h"
 
 namespace strandlog::client {
@@ -12,11 +13,12 @@ const GroupId kGroup{{1, 2, 3}};
 
 struct Reading {
   explicit Reading(std::vector<std::vector<uint8_t>> frames, int64_t from = 0,
-                   uint64_t max_unpacked = 1 << 20)
+                   uint64_t max_unpacked = 1 << 20, std::vector<wire::TransactionRange> aborted = {})
       : position(from) {
     FetchedRun run;
     run.where = {"t", 0};
     run.group = kGroup;
+    run.aborted = std::move(aborted);
     for (auto& frame : frames) run.frames.push_back(Bytes::take(std::move(frame)));
     next = offset_after(run.frames, kGroup, from);
     RunReader reader(std::move(run), max_unpacked);
@@ -58,6 +60,20 @@ TEST(RunReader, SkipsControlEntriesAndWhatLiesBelow) {
   EXPECT_EQ(reading.text(), "1:b 2:c 3:d ");
   EXPECT_EQ(reading.position, 4);
   EXPECT_EQ(reading.next, 4);
+}
+
+TEST(RunReader, ReportsATransactionThatHasLostItsOutcome) {
+  const std::vector<uint8_t> body = Marker{.producer = 7, .has_lost_outcome = true}.encode(0);
+  EntryHeader header;
+  header.kind = EntryKind::kMarker;
+  header.body_bytes = static_cast<uint32_t>(body.size());
+  header.record_count = 1;
+  header.base_offset = Offset{5};
+  std::vector<uint8_t> entry(kEntryHeaderBytes);
+  encode_entry_header(header, kGroup, std::span(entry).first<kEntryHeaderBytes>());
+  entry = joined({entry, body});
+  EXPECT_EQ(Reading({entry}, 5).text(), "[5,6) lost ");
+  EXPECT_EQ(Reading({entry}, 5, 1U << 20, {{7, 0, Offset{2}, Offset{5}}}).text(), "[2,6) lost ");
 }
 
 TEST(RunReader, ReadsEveryCodec) {

@@ -4,6 +4,7 @@ import collections
 import json
 import pathlib
 import random
+import re
 import shutil
 
 import cases
@@ -14,6 +15,7 @@ from daemons import Daemons
 from damage_model import VALUE, Damage, entries_in, newest_commit, values_in
 
 SETTINGS = ["--journal.file.bytes=1MiB", "--journal.max.bytes=20MiB", "--accept-copied-directory"]
+GAP = re.compile(rb"gap: \S+ offsets (\d+) to (\d+) ")
 TOPICS = ("plain", "compacted", "transactional", "jobs")
 
 
@@ -182,10 +184,13 @@ class Directories:
             c.same(served, {name: self.offsets[topic][name] for name in served.keys() - self.aborted})
             missing = self.expected(topic) - served.keys()
             c.require(not missing or done.returncode in (7, 8), f"{missing} are lost silently")
+            gaps = [range(int(first), int(end)) for first, end in GAP.findall(done.stderr)]
+            unreported = {name for name in missing if not any(self.offsets[topic][name] in one for one in gaps)}
+            c.require(not unreported, f"{unreported} lie in no gap: {done.stderr}")
             is_complete &= not missing
             if topic == "transactional":
-                # A transaction that the damage has touched may be aborted. It is one of two at most.
-                c.require(len(missing & good) <= 4, f"{missing & good} had good copies")
+                # The transaction that was open at a gap may be aborted.
+                c.require(len(missing & good) <= 2, f"{missing & good} had good copies")
             else:
                 c.same(missing & good, set())
         c.same((self.expected("jobs") & good) - self.finished - self.work(), set())

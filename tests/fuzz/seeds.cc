@@ -132,7 +132,7 @@ void add_log_states(std::vector<Seed>& seeds) {
   in_a_pass->marked_end = Offset{12};
   seeds.push_back(
       {"log_state", store::encode_trim_entry({Index{4}, Term{1}, Offset{9}}, in_a_pass)});
-  const Bytes8 marker = store::Marker{7, 1, 2, false}.encode(0);
+  const Bytes8 marker = Marker{7, 1, 2, false}.encode(0);
   seeds.push_back({"log_state", marker});
   const store::RestorePoint point{.topics = {{{}, "t", {}, 1, {{"a", "b"}}, {}, {{.creation = 1}}}},
                                   .requests = {"r"}};

@@ -44,7 +44,7 @@ struct TransactionState {
   int16_t previous_epoch = -1;
   uint32_t timeout_ms = 0;
   // Of the last transaction:
-  uint64_t serial = 0;  ///< see store::Marker
+  uint64_t serial = 0;  ///< see Marker
   uint64_t number = 0;  ///< see TransactionRequest
   int64_t started_ms = 0;
   int64_t updated_ms = 0;

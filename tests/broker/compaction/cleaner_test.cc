@@ -47,7 +47,7 @@ class CleanedLog {
   }
 
   void end_transaction(int64_t producer, bool commits) {
-    append(EntryKind::kMarker, store::Marker{producer, 0, 1, commits}.encode(0), 1);
+    append(EntryKind::kMarker, Marker{producer, 0, 1, commits}.encode(0), 1);
   }
 
   /// Scans the keys as a new leader does: for the unfinished pass, or else for a new one.

@@ -17,7 +17,7 @@ struct ModelSource {
     for (int i = 0; i < 60; ++i) {
       const int64_t producer = dice.between(-1, 2);
       if (commits.contains(producer) && dice.percent(40)) {
-        add(store::Marker{producer, 0, 0, commits.extract(producer).mapped()}.encode(i), 1);
+        add(Marker{producer, 0, 0, commits.extract(producer).mapped()}.encode(i), 1);
         continue;
       }
       if (producer >= 0 && commits.try_emplace(producer, dice.percent(60)).second &&
@@ -101,7 +101,7 @@ TEST(CopiedEntries, KeepTheCommittedRecordsAtTheirOffsetsFromAnyStart) {
       const FetchedBatch batch{decode_batch_header(entry.body).value(), Bytes::copy(entry.body)};
       ASSERT_EQ(batch.end(), at);
       ASSERT_EQ(batch.header.producer_id,
-                entry.kind == EntryKind::kData ? -1 : store::Marker::kGapProducer);
+                entry.kind == EntryKind::kData ? -1 : Marker::kGapProducer);
       if (entry.kind != EntryKind::kData) continue;
       ASSERT_FALSE(store::transactional_producer_of(entry.body));
       ASSERT_TRUE(batch
@@ -122,8 +122,8 @@ TEST(CopiedEntries, ALongGapHasMarkersThatTheGapIndexFinds) {
   ASSERT_EQ(copied.entries.size(), 3U);
   for (const CopiedEntry& entry : copied.entries) {
     EXPECT_GT(entry.offsets, kLossMarkerOffsets);
-    EXPECT_EQ(store::Marker::decode(entry.body),
-              (store::Marker{store::Marker::kGapProducer, 0, 0, true}));
+    EXPECT_EQ(Marker::decode(entry.body),
+              (Marker{Marker::kGapProducer, 0, 0, true}));
   }
 }
 

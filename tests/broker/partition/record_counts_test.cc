@@ -27,7 +27,7 @@ class RecordCountsTest : public BrokerOne {
     for (uint64_t serial = 1; serial <= 30; ++serial) {
       append(EntryKind::kData, 3, *builder.build(Codec::kNone));
       if (has_transactions)
-        append(EntryKind::kMarker, 1, store::Marker{7, 0, serial, true}.encode(0));
+        append(EntryKind::kMarker, 1, Marker{7, 0, serial, true}.encode(0));
       if (serial % 12 == 0) append(EntryKind::kLossMarker, 1'999'999'000, {});
     }
   }
@@ -88,7 +88,7 @@ TEST_F(RecordCountsTest, FindsTheAgeOfTheFirstRecordAndNotThatOfAMarkerBeforeIt)
     follow();
   };
   append_at(100'000, EntryKind::kData, batch);
-  append_at(200'000, EntryKind::kMarker, store::Marker{7, 0, 1, true}.encode(0));
+  append_at(200'000, EntryKind::kMarker, Marker{7, 0, 1, true}.encode(0));
   append_at(900'000, EntryKind::kData, batch);
   store::MemoryStateStore state;
   TimeIndex index(turn_, *store_, state, replicas_);

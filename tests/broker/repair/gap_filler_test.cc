@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
 #include <string>
 
 #include "base/crc32c.h"
@@ -14,11 +15,10 @@ namespace {
 
 // A log is a string with one letter for each entry. p is a plain batch, and q one of three records.
 // a and b are batches of two transactional producers, A and B their commits, and x an abort. _ is a
-// loss marker.
+// loss marker. The serials of a are consecutive, while b also has transactions elsewhere.
 
-std::vector<uint8_t> batch_of(char letter) {
-  if (letter == 'A' || letter == 'B')
-    return store::Marker{letter - 'A' + 'a', 0, 1, true}.encode(0);
+std::vector<uint8_t> batch_of(char letter, uint64_t serial) {
+  if (letter == 'A' || letter == 'B') return Marker{letter - 'A' + 'a', 0, serial, true}.encode(0);
   BatchBuilder builder;
   EXPECT_TRUE(builder.add({.value = view_of("value")}).ok());
   const ProducerStamp stamp{letter, 0, 0, BatchHeader::kTransactional};
@@ -29,7 +29,8 @@ char letter_of(const EntryView& entry) {
   if (entry.body.empty()) return '_';
   if (entry.header.kind == EntryKind::kData)
     return static_cast<char>(store::transactional_producer_of(entry.body).value_or('p'));
-  const store::Marker marker = store::Marker::decode(entry.body).value();
+  const Marker marker = Marker::decode(entry.body).value();
+  EXPECT_EQ(marker.has_lost_outcome, !marker.commits);
   return marker.commits ? static_cast<char>(marker.producer - 'a' + 'A') : 'x';
 }
 
@@ -41,8 +42,9 @@ std::string filled(const std::string& kept, const std::string& lost, const std::
   std::vector<uint8_t> remnant;
   EntryHeader header;
   const std::string all = kept + lost + rest;
+  std::map<char, uint64_t> serials;
   for (const char letter : all) {
-    const std::vector<uint8_t> body = batch_of(letter);
+    const std::vector<uint8_t> body = batch_of(letter, serials[letter] += letter == 'A' ? 1 : 2);
     header.kind = letter < 'a' ? EntryKind::kMarker : EntryKind::kData;
     const bool opens = (letter == 'a' || letter == 'b') && !whole.open().contains(letter);
     header.flags = opens ? EntryHeader::kOpensTransaction : 0;
@@ -84,23 +86,27 @@ TEST(GapFiller, KeepsRecordsAndWholeTransactionsAtTheirOffsets) {
 TEST(GapFiller, TellsQueuesIfTheGapMayHaveHadTheirState) {
   EXPECT_EQ(filled("p", "p", "p", true), "_p");
   EXPECT_EQ(filled("p", "pp", "p", true), "__?p");
-  EXPECT_EQ(filled("a", "qq", "A", true), "______?x");
+  EXPECT_EQ(filled("b", "qq", "B", true), "______?x");
 }
 
-TEST(GapFiller, LeavesOutATransactionThatBeganInTheGap) {
-  EXPECT_EQ(filled("p", "a", "apAaA"), "__pAaA");
+TEST(GapFiller, KeepsWhatIsLeftOfATransactionThatBeganInTheGap) {
+  EXPECT_EQ(filled("p", "a", "apAaA"), "_apAaA");
+}
+
+TEST(GapFiller, KeepsATransactionWhoseMarkerHasSurvived) {
+  EXPECT_EQ(filled("aAa", "ap", "aA"), "__aA");
+  EXPECT_EQ(filled("ab", "ppp", "pAB"), "x__pAB");
 }
 
 TEST(GapFiller, AbortsATransactionWhoseOutcomeMayBeLost) {
   EXPECT_EQ(filled("a", "A", "aA"), "xaA");
-  EXPECT_EQ(filled("a", "Aa", "aAaA"), "x__AaA");
-  EXPECT_EQ(filled("ab", "ppp", "pAB"), "xx_pAB");
+  EXPECT_EQ(filled("a", "Aa", "aAaA"), "x_aAaA");
+  EXPECT_EQ(filled("ab", "App", "pB"), "xx_pB");
 }
 
 TEST(GapFiller, AbortsAtTheNextMarkerIfTheGapHasNoRoom) {
-  EXPECT_EQ(filled("a", "q", "apAaA"), "____pxaA");
-  EXPECT_EQ(filled("ab", "qq", "pbABbB"), "x_____p_AxbB");
-  EXPECT_EQ(filled("ab", "B", "bBp"), "x_xp");
+  EXPECT_EQ(filled("b", "q", "bpBbB"), "___bpxbB");
+  EXPECT_EQ(filled("ab", "B", "bBp"), "xbxp");
 }
 
 }  // namespace

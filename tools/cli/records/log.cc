@@ -275,7 +275,7 @@ class CommittedRemnants {
       if (const auto producer = store::transactional_producer_of(one.entry.body))
         open_[*producer].push_back(place);
     } else if (header.kind == EntryKind::kMarker) {
-      const auto marker = store::Marker::decode(one.entry.body);
+      const auto marker = Marker::decode(one.entry.body);
       const auto ended = open_.extract(marker ? marker->producer : -1);
       if (ended && marker->commits) committed_.insert(ended.mapped().begin(), ended.mapped().end());
     }
