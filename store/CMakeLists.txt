@@ -32,6 +32,7 @@ strandlog_library(store
     engine/store_trim.cc
     engine/tail_plan.cc
     format/boots.cc
+    format/entry_finder.cc
     format/journal_format.cc
     format/segment_format.cc
     journal/end_record.cc

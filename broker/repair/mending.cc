@@ -98,9 +98,9 @@ void Mending::on_read(const store::ReadDone& event) {
 void Mending::send(const Wanted& wanted, store::ReadResult result) {
   const auto copy = replicas_.all().find(wanted.copy);
   if (copy == replicas_.all().end()) return;
-  const bool is_whole =
+  const bool is_complete =
       result.first == wanted.damage.first && result.last.plus(1) == wanted.damage.end;
-  if (result.last < result.first || !(is_whole || wanted.is_cut)) return;
+  if (result.last < result.first || !(is_complete || wanted.is_cut)) return;
   wire::RaftMessage message;
   message.kind = wire::RaftMessage::Kind::kEntries;
   message.group = copy->second.spec.group;

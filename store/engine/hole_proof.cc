@@ -50,7 +50,7 @@ Result<void> HoleProof::on_head(const RoundHead& head) {
   return {};
 }
 
-size_t HoleProof::assume_the_worst(Term highest_known) {
+size_t HoleProof::mark_ends_unknown(Term highest_known) {
   if (!is_open_) return 0;
   for (const auto& [uid, summary] : summaries_.all()) {
     highest_known = std::max(highest_known, summary.term);

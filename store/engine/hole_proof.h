@@ -27,7 +27,7 @@ class HoleProof {
   /// At the end of the journal. Unless a summary follows the last hole, a replica may have promised
   /// anything. It gets a term beyond all that the hole can hide, and an unknown end (ADR 73).
   /// Returns the number of those replicas.
-  size_t assume_the_worst(Term highest_known);
+  size_t mark_ends_unknown(Term highest_known);
 
   bool is_open() const { return is_open_; }
   bool has_seen_digest() const { return has_seen_digest_; }

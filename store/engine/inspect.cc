@@ -259,7 +259,7 @@ void Inspector::take_from_journal(const ReplicaLog& log, Index last, InspectedRe
     in_journal_ = std::make_unique<ReplicaTable>(kChunkBytes);
     for (const auto& [uid, state] : table_->states)
       in_journal_->add(state.spec).state().had = {state.term, kUnknownEnd};
-    RemnantFinder finder(*in_journal_);
+    const EntryFinder finder = remnant_finder(*in_journal_);
     for (const std::string& path : journal_files_) {
       if (const auto bytes = read_whole_file(disk_, path); bytes.ok()) finder.search(*bytes);
     }

@@ -380,7 +380,7 @@ Result<void> Recovery::redo_from(RoundNumber shown) {
   }
   if (const auto proved = finish_proof(proof); !proved.ok() && !is_salvage_)
     return untrusted(proved.error().text);
-  const size_t unproven = proof.assume_the_worst(end_ ? end_->highest_term : Term{});
+  const size_t unproven = proof.mark_ends_unknown(end_ ? end_->highest_term : Term{});
   recovered_.has_summaries = proof.has_seen_digest();
   recovered_.last_note = proof.last_note();
   redo_.finish();
@@ -433,8 +433,8 @@ void Recovery::rescue_logs() {
 
 // An entry can be intact although its group commit or its file has lost its head.
 Result<void> Recovery::find_remnants() {
-  RemnantFinder finder(table_);
-  if (!finder.has_truncated_logs()) return {};
+  const EntryFinder finder = remnant_finder(table_);
+  if (finder.empty()) return {};
   ASSIGN(const Bytes saved, read_whole_file(disk_, kRemnantsFile));
   finder.search(saved);
   if (!redo_.found_damage()) return {};

@@ -4,10 +4,10 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
-#include "base/endian.h"
 #include "base/log.h"
 #include "base/mark.h"
 #include "store/format/boots.h"
+#include "store/format/entry_finder.h"
 #include "store/format/segment_format.h"
 #include "store/memory/segment_reference.h"
 #include "store/segment/segment_cut.h"
@@ -346,16 +346,11 @@ void Redo::apply_damaged(ReplicaLog& log, Item item, ByteView run) {
 
 // Where an entry ends is in its header, and that may be what is damaged: any byte may begin one.
 void Redo::keep_remnants(ReplicaLog& log, ByteView run) {
-  size_t at = 0;
-  while (at + kEntryHeaderBytes <= run.size()) {
-    const ByteView rest = run.subspan(at++);
-    if (load_le<uint16_t>(rest.data()) != EntryHeader::kMagic) continue;
-    auto entry = decode_entry(rest, log.state().spec.group);
-    if (!entry.ok()) continue;
-    const size_t bytes = entry->whole.size();
-    log.remnants.insert_or_assign(entry->header.index, Bytes::copy(entry->whole));
-    at += bytes - 1;
-  }
+  EntryFinder finder;
+  finder.add(log.state().spec.group, [&](const EntryView& entry) {
+    log.remnants.insert_or_assign(entry.header.index, Bytes::copy(entry.whole));
+  });
+  finder.search(run);
 }
 
 // What a rotten body says of producers is not believed.

@@ -1,7 +1,6 @@
 #include "store/engine/remnants.h"
 
 #include <algorithm>
-#include <array>
 #include <set>
 
 #include "base/crc32c.h"
@@ -11,56 +10,19 @@
 namespace strandlog::store {
 namespace {
 
-constexpr size_t kEntryCrcAt = 8;
-
-/// A CRC is linear. So the difference between a header's CRC and the one that it would have in the
-/// nil group depends only on its group, and finds that among any number of them.
-uint32_t group_key_of(ByteView header) {
-  std::array<uint8_t, sizeof(GroupId::bytes) + kEntryHeaderBytes> covered{};
-  uint8_t* copy = covered.data() + sizeof(GroupId::bytes);
-  std::ranges::copy(header.first(kEntryHeaderBytes), copy);
-  store_le<uint32_t>(copy + kEntryCrcAt, 0);
-  return crc32c(covered) ^ load_le<uint32_t>(header.data() + kEntryCrcAt);
-}
-
 EntryHeader header_of_remnant(const ReplicaLog& log, const Bytes& entry) {
   return decode_entry_header(entry, log.state().spec.group).value();
 }
 
-/// Calls `take` where an entry may begin. It returns how many bytes it has taken.
-template <class Take>
-void for_each_possible_entry(ByteView bytes, const Take& take) {
-  constexpr uint8_t kFirstByte = EntryHeader::kMagic & 0xff;
-  while (true) {
-    bytes = {std::ranges::find(bytes, kFirstByte), bytes.end()};
-    if (bytes.size() < kEntryHeaderBytes) return;
-    const bool has_magic = load_le<uint16_t>(bytes.data()) == EntryHeader::kMagic;
-    bytes = bytes.subspan(std::max<size_t>(has_magic ? take(bytes) : 0, 1));
-  }
-}
-
 }  // namespace
 
-RemnantFinder::RemnantFinder(ReplicaTable& table) {
+EntryFinder remnant_finder(ReplicaTable& table) {
+  EntryFinder finder;
   for (auto& [uid, log] : table.logs) {
-    if (!log.in_service() || !log.state().is_short()) continue;
-    std::array<uint8_t, kEntryHeaderBytes> header{};
-    encode_entry_header({}, log.state().spec.group, header);
-    by_key_.emplace(group_key_of(header), &log);
+    if (log.in_service() && log.state().is_short())
+      finder.add(log.state().spec.group, [&log](const EntryView& one) { add_remnant(log, one); });
   }
-}
-
-void RemnantFinder::search(ByteView bytes) {
-  for_each_possible_entry(bytes, [this](ByteView rest) {
-    size_t taken = 0;
-    for (auto [at, end] = by_key_.equal_range(group_key_of(rest)); at != end; ++at) {
-      const auto entry = decode_entry(rest, at->second->state().spec.group);
-      if (!entry.ok()) continue;
-      add_remnant(*at->second, *entry);
-      taken = entry->whole.size();
-    }
-    return taken;
-  });
+  return finder;
 }
 
 bool add_remnant(ReplicaLog& log, const EntryView& entry) {

@@ -1,28 +1,19 @@
 // Remnants: the intact entries of a truncated log that lie beyond a gap.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <vector>
 
 #include "base/env.h"
+#include "store/format/entry_finder.h"
 #include "store/memory/replica_table.h"
 
 namespace strandlog::store {
 
 constexpr const char* kRemnantsFile = "REMNANTS";
 
-/// Finds entries by their checksums in bytes whose structure is lost, and gives each one to the
-/// truncated log that lacks it.
-class RemnantFinder {
- public:
-  explicit RemnantFinder(ReplicaTable& table);
-  bool has_truncated_logs() const { return !by_key_.empty(); }
-  void search(ByteView bytes);
-
- private:
-  std::multimap<uint32_t, ReplicaLog*> by_key_;
-};
+/// It gives each entry to the truncated log that lacks it.
+EntryFinder remnant_finder(ReplicaTable& table);
 
 /// Keeps the entry if the log lacks it and it fits between its neighbors. Of two entries with one
 /// index, the later term counts.

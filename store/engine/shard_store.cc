@@ -121,7 +121,7 @@ Result<void> ShardStore::start() {
   measure_free_space();
   keep_spare_files();
   if (recovered_damage) tell_of_rot();
-  for (const auto& [uid, after] : rescued) tell_of_rescue(uid, after);
+  for (const auto& [uid, after] : rescued) journal_rescued_entries(uid, after);
   tell_of_cuts();
   return {};
 }

@@ -168,7 +168,7 @@ class ShardStore final : public Store {
   // ---- store_salvage.cc
   void tell_of_rot();
   void tell_of_cuts();
-  void tell_of_rescue(Uid uid, Index after);
+  void journal_rescued_entries(Uid uid, Index after);
   void keep_remnants();
   void remove_needless_remnants();
   EndRecord end_record() const;

@@ -40,7 +40,7 @@ void ShardStore::tell_of_cuts() {
 }
 
 // The next start then needs no search, and a checkpoint lists those segments.
-void ShardStore::tell_of_rescue(Uid uid, Index after) {
+void ShardStore::journal_rescued_entries(Uid uid, Index after) {
   if (!table_.find(uid)->in_service()) return;
   const ReplicaLog& log = touch(uid);
   const ReplicaState& state = log.state();
