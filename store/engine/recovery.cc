@@ -448,6 +448,7 @@ Result<void> Recovery::find_remnants() {
     }
     finder.search(bytes.view().subspan(from));
   }
+  find_remnants_in_segments(disk_, table_);
   return {};
 }
 

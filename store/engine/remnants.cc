@@ -6,9 +6,13 @@
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "store/journal/side_file.h"
+#include "store/segment/segment_rescue.h"
 
 namespace strandlog::store {
 namespace {
+
+/// Remnants stay in memory until their logs are complete.
+constexpr uint64_t kMaxSegmentRemnantBytes = 256U << 20;
 
 EntryHeader header_of_remnant(const ReplicaLog& log, const Bytes& entry) {
   return decode_entry_header(entry, log.state().spec.group).value();
@@ -23,6 +27,21 @@ EntryFinder remnant_finder(ReplicaTable& table) {
       finder.add(log.state().spec.group, [&log](const EntryView& one) { add_remnant(log, one); });
   }
   return finder;
+}
+
+void find_remnants_in_segments(Disk& disk, ReplicaTable& table) {
+  uint64_t kept_bytes = 0;
+  for (auto& [uid, log] : table.logs) {
+    if (!log.in_service() || !log.state().is_short()) continue;
+    EntryFinder finder;
+    finder.add(log.state().spec.group, [&](const EntryView& entry) {
+      if (add_remnant(log, entry)) kept_bytes += entry.whole.size();
+    });
+    for (const std::string& path : segment_files_after(disk, uid, log.state().last)) {
+      if (kept_bytes >= kMaxSegmentRemnantBytes) return;
+      if (const auto bytes = read_whole_file(disk, path); bytes.ok()) finder.search(*bytes);
+    }
+  }
 }
 
 bool add_remnant(ReplicaLog& log, const EntryView& entry) {

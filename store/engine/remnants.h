@@ -15,6 +15,10 @@ constexpr const char* kRemnantsFile = "REMNANTS";
 /// It gives each entry to the truncated log that lacks it.
 EntryFinder remnant_finder(ReplicaTable& table);
 
+/// Searches the segment files beyond the end of each truncated log: those after a corrupt entry or a
+/// missing file. Blocks.
+void find_remnants_in_segments(Disk& disk, ReplicaTable& table);
+
 /// Keeps the entry if the log lacks it and it fits between its neighbors. Of two entries with one
 /// index, the later term counts.
 bool add_remnant(ReplicaLog& log, const EntryView& entry);

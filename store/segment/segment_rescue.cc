@@ -124,6 +124,15 @@ class SegmentRescue {
 
 bool rescue_from_segments(Disk& disk, ReplicaLog& log) { return SegmentRescue(disk, log).run(); }
 
+std::vector<std::string> segment_files_after(Disk& disk, Uid uid, Index last) {
+  std::vector<std::string> paths;
+  for (const SegmentName& name : segment_names_of(disk, uid)) {
+    if (name.first <= last.plus(1)) paths.clear();
+    paths.push_back(segment_file_path(uid, name));
+  }
+  return paths;
+}
+
 std::optional<SegmentHeader> first_segment_header(Disk& disk, Uid uid) {
   for (const SegmentName& name : segment_names_of(disk, uid)) {
     const auto handle = disk.open(segment_file_path(uid, name), OpenMode::kRead);

@@ -295,9 +295,8 @@ TEST_F(StoreHoles, InAFileHeaderCostNoEntry) {
   EXPECT_EQ(exported_from(damaged), (std::vector<uint64_t>{1, 2, 3}));
 }
 
-TEST(StoreWithoutJournal, ReadsItsLogsFromTheirSegments) {
-  FakeDisk disk;
-  ModelledStore tested(disk, tiny_files());
+/// Writes a log of 200 entries to segments, and deletes the journal.
+void lose_the_journal(FakeDisk& disk, ModelledStore& tested, std::vector<uint8_t>& entries) {
   ASSERT_TRUE(tested.open(5).ok());
   tested.store().enable_summaries();
   tested.make(1);
@@ -311,13 +310,33 @@ TEST(StoreWithoutJournal, ReadsItsLogsFromTheirSegments) {
   for (int i = 0; i < 500; ++i) tested.poll();
   ASSERT_GE(tested.store().figures().checkpoints, 2U);
   ASSERT_TRUE(tested.store().record_end().ok());
-  const std::vector<uint8_t> entries =
-      read_all(tested.store(), tested.store().replicas().at(Uid{1})).value();
+  entries = read_all(tested.store(), tested.store().replicas().at(Uid{1})).value();
   tested.close();
   for (const std::string& path : disk.files()) {
     if (path.ends_with(".jnl")) disk.erase(path);
   }
+}
 
+TEST(StoreWithoutJournal, KeepsTheEntriesAfterACorruptSegment) {
+  FakeDisk disk;
+  ModelledStore tested(disk, tiny_files());
+  std::vector<uint8_t> entries;
+  lose_the_journal(disk, tested, entries);
+  std::vector<std::string> segments = disk.files();
+  std::erase_if(segments, [](const std::string& path) { return !path.ends_with(".seg"); });
+  zero(disk, segments.at(segments.size() / 2), kPageBytes, 100);
+
+  const std::vector<uint64_t> exported = exported_from(disk);
+  ASSERT_FALSE(exported.empty());
+  EXPECT_EQ(exported.back() - exported.front(), exported.size());  // exactly one is missing
+  EXPECT_EQ(exported.back(), 200U);
+}
+
+TEST(StoreWithoutJournal, ReadsItsLogsFromTheirSegments) {
+  FakeDisk disk;
+  ModelledStore tested(disk, tiny_files());
+  std::vector<uint8_t> entries;
+  lose_the_journal(disk, tested, entries);
   for (uint64_t start = 0; start < 3; ++start) {
     ASSERT_TRUE(tested.open(6 + start).ok());
     const ReplicaState& state = tested.store().replicas().at(Uid{1});
