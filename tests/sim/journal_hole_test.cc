@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "store/engine/inspect.h"
+#include "tests/sim/client_process.h"
 #include "tests/sim/journal_holes.h"
 #include "tests/sim/simulation.h"
 #include "tests/sim/story.h"
@@ -163,6 +164,100 @@ std::vector<std::string> the_winner_has_a_corrupt_entry() {
   story.wait_ms(3000);
   story.expect(records_on(story.cluster.broker(2)).size() == 5, "I66: a record is lost");
   return story.cluster.violations();
+}
+
+void run_client(Story& story, uint32_t number, const std::function<void(ClientProcess&)>& program) {
+  ClientProcess process(story.cluster, Dice(number), number);
+  process.start(program);
+  story.expect(story.cluster.wait_for(120'000, [&] { return process.has_ended; }),
+               "a client hangs");
+}
+
+// Each transaction has one record, so its offset is twice its number. One marker is lost.
+std::vector<std::string> a_hole_hides_an_outcome(uint64_t seed) {
+  constexpr int64_t kTransactions = 6;
+  Story story(1, without_checkpoints());
+  Dice dice(seed);
+  const auto doubtful = static_cast<int64_t>(dice.below(kTransactions - 1));
+  std::set<int64_t> expected;
+  std::pair<RoundNumber, RoundNumber> hole;
+  run_client(story, 3000, [&](ClientProcess& self) {
+    auto producer = self.client.producer({.transactional_id = "app"}).value();
+    CHECK(producer.init_transactions().ok());
+    for (int64_t number = 0; number < kTransactions; ++number) {
+      CHECK(producer.begin_transaction().ok() &&
+            producer.send_sync({"t", 0, {}, "v", {}, {}}).ok());
+      if (number == doubtful) hole.first = newest_commit(story.cluster.broker(1));
+      const bool commits = number == doubtful + 1 || dice.percent(50);
+      CHECK((commits ? producer.commit_transaction() : producer.abort_transaction()).ok());
+      self.runtime->pause(500);
+      if (number == doubtful) hole.second = newest_commit(story.cluster.broker(1));
+      if (commits && number != doubtful) expected.insert(2 * number);
+    }
+  });
+  story.send(1, 1);
+  story.wait_ms(1500);
+  story.kill(1);
+  erase_commits(story.cluster.broker(1), hole.first, hole.second);
+  story.start(1);
+  force_what_is_ready(story);
+
+  std::set<int64_t> served;
+  bool is_reported = false;
+  run_client(story, 3001, [&](ClientProcess& self) {
+    auto consumer = self.client.consumer({}).value();
+    CHECK(consumer.assign({{{"t", 0}, client::Position::at(0)}}).ok());
+    for (int polls = 0; polls < 20; ++polls) {
+      const client::Polled polled = consumer.poll(100).value();
+      for (const auto& record : polled.records) served.insert(record.offset);
+      for (const auto& event : polled.events)
+        is_reported |= event.offset == 2 * doubtful && event.next > event.offset;
+    }
+  });
+  story.expect(served == expected, "I66: a gap has changed the outcome of a transaction");
+  story.expect(is_reported, "I66: no gap reports the transaction that has lost its outcome");
+  return story.cluster.violations();
+}
+
+// The only replica of a partition is lost again and again.
+std::vector<std::string> a_partition_starts_empty(uint64_t seed) {
+  Story story;
+  Dice dice(seed);
+  auto admin = story.cluster.admin();
+  CHECK(admin.create_topic({.name = "lone", .replication = 1}).ok());
+  int64_t highest = -1;
+  for (uint32_t round = 0; round < 3; ++round) {
+    run_client(story, 3000 + round, [&](ClientProcess& self) {
+      const auto sent = self.client.producer({}).value().send_sync({"lone", 0, {}, "v", {}, {}});
+      story.expect(sent.ok() && sent->offset > highest, "I67: an offset is used twice");
+      if (sent.ok()) highest = sent->offset;
+    });
+    story.wait_ms(static_cast<int64_t>(dice.below(2000)));
+    const int32_t broker = admin.describe_topic("lone")->partitions.at(0).replicas.at(0).broker;
+    story.kill(static_cast<size_t>(broker));
+    story.cluster.broker(static_cast<size_t>(broker)).wipe();
+    story.start(static_cast<size_t>(broker));
+    story.wait_ms(10'000);
+    story.expect(admin.move_replica("lone", 0, broker, broker, false).ok(),
+                 "it gets no empty replica");
+    story.expect_soon([&] { return admin.write_off("lone", 0).ok(); }, "it does not start again");
+    story.wait_ms(3000);
+  }
+  return story.cluster.violations();
+}
+
+TEST(JournalHoles, OverAMarkerAbortOnlyThatTransactionAndReportIt) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
+    SCOPED_TRACE(seed);
+    tell([&] { return a_hole_hides_an_outcome(seed); });
+  }
+}
+
+TEST(OffsetFloor, KeepsAPartitionThatStartsEmptyFromReusingOffsets) {
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    SCOPED_TRACE(seed);
+    tell([&] { return a_partition_starts_empty(seed); });
+  }
 }
 
 TEST(JournalHoles, BesideACorruptEntryEndInALeader) { tell(the_winner_has_a_corrupt_entry); }
