@@ -159,6 +159,8 @@ Result<void> Node::Runner::serve(Shard& shard, Ports& ports, store::PosixDisk& d
                                  store::DataDirectory& directory, StateDirectory& state,
                                  Clock& clock) {
   constexpr int64_t kLongestWaitUs = 1'000'000;
+  constexpr int64_t kStableTablesMs = 86'400'000;  // after this, the next wait is short again
+  const Time opened_at = clock.now();
   std::string reported;
   LostSpace lost(directory.path());
   DirectoryLabels labels(directory, !settings_.broker.security.admits_anonymous());
@@ -191,7 +193,7 @@ Result<void> Node::Runner::serve(Shard& shard, Ports& ports, store::PosixDisk& d
       if (!shard.is_stopping() && state.has_recovered(shard, now)) {
         LOG(kInfo, "state/ can be used again: reopening the data directory");
         is_reopening_ = true;
-        ++reopenings_;
+        reopenings_ = now < opened_at.plus_ms(kStableTablesMs) ? reopenings_ + 1 : 0;
         std::erase(wake_fds, host_.control_fd());  // the next shard gets what the host asks for
         shard.begin_stop();
       }
