@@ -42,11 +42,11 @@ std::optional<Marker> Marker::decode(ByteView body) {
   if (!header.ok() || body.size() < kMarkerBytes || body.size() > kMaxGapMarkerBytes)
     return std::nullopt;
   body = body.last(kMarkerBytes);
-  return Marker{header->producer_id, header->producer_epoch,
-                load_be<uint64_t>(body.data() + kMarkerValueAt + kSerialInValue),
-                body[kMarkerKeyAt + kTypeInKey] == 1,
-                load_be<uint32_t>(body.data() + kMarkerValueAt + kEpochInValue) ==
-                    kNoCoordinatorEpoch};
+  return Marker{
+      header->producer_id, header->producer_epoch,
+      load_be<uint64_t>(body.data() + kMarkerValueAt + kSerialInValue),
+      body[kMarkerKeyAt + kTypeInKey] == 1,
+      load_be<uint32_t>(body.data() + kMarkerValueAt + kEpochInValue) == kNoCoordinatorEpoch};
 }
 
 }  // namespace strandlog

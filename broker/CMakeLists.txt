@@ -272,6 +272,7 @@ strandlog_library(broker
     queue/unloaded_jobs.cc
     repair/cut_logs.cc
     repair/gap_filler.cc
+    repair/journal_repair.cc
     repair/mending.cc
     repair/read_back.cc
     repair/scrub.cc

@@ -443,6 +443,11 @@ class Store {
   /// kNotFound when no segment has them yet, kConflict when they are others than this log's, else
   /// as mend_segment().
   virtual Result<void> mend(Uid uid, ByteView run) = 0;
+  /// Until its files are reused, the journal has second copies of small entries. Calls `found` with
+  /// those in its file number `file` that belong to these logs. False if there is no such file.
+  /// Blocks while it reads that file.
+  virtual bool search_journal(size_t file, const std::vector<Uid>& logs,
+                              const std::function<void(Uid, const EntryView&)>& found) = 0;
   /// For who has just read entry `read` past memory. If the log has none before it in its segment,
   /// looks at that one's header, in a while; a HeaderDamaged follows if it was damaged.
   virtual void mend_header(Uid uid, Index read) = 0;

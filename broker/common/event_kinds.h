@@ -69,8 +69,9 @@ constexpr EventKind kReplicaFaulty{"replica-faulty", LogLevel::kError,
                                    "a replica is out of service"};
 constexpr EventKind kEntriesDamaged{"entries-damaged", LogLevel::kError,
                                     "entries of a replica cannot be read"};
-constexpr EventKind kEntriesMended{"entries-mended", LogLevel::kInfo,
-                                   "corrupt entries were repaired from another replica"};
+constexpr EventKind kEntriesMended{
+    "entries-mended", LogLevel::kInfo,
+    "corrupt entries were repaired from another replica or from the journal"};
 constexpr EventKind kHeaderDamaged{"header-damaged", LogLevel::kWarn,
                                    "a segment header was corrupt: rewriting it"};
 constexpr EventKind kJournalFileGone{

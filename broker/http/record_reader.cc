@@ -81,10 +81,10 @@ void RecordReader::visit_entry(const EntryView& entry) {
                        ? "these records were lost before a link or a backup could copy them"
                        : "these records were lost in a forced recovery");
   const auto marker = Marker::decode(entry.body);
-  if (marker && marker->producer == Marker::kGapProducer)
-    return skip_to(end, "marker", "gap");
+  if (marker && marker->producer == Marker::kGapProducer) return skip_to(end, "marker", "gap");
   if (marker && marker->has_lost_outcome)
-    return skip_to(end, "error", "a forced recovery aborted a transaction that had lost its outcome");
+    return skip_to(end, "error",
+                   "a forced recovery aborted a transaction that had lost its outcome");
   skip_to(end, "marker", marker && marker->commits ? "commit" : "abort");
 }
 

@@ -15,7 +15,7 @@ constexpr int64_t kLookAgainMs = 1000;
 constexpr int64_t kTurnMs = 10'000;  // where more are lacking than can be told
 constexpr int64_t kOtherCopiesMs = 300;  // after one broker's entries, for those of the others
 constexpr int64_t kCollectMs = 3000;     // without a new entry; `Mending` tries twice in this time
-constexpr size_t kMaxGaps = 32;         // that one log asks for
+constexpr size_t kMaxGaps = 32;          // that one log asks for
 constexpr uint64_t kMaxCollectedBytes = 256U << 20;  // beyond gaps, of all logs
 constexpr size_t kGapsInOneTurn = 1000;
 
@@ -173,8 +173,7 @@ bool CutLogs::take(const wire::RaftMessage& message, const std::vector<Bytes>& f
   if (take_whole_gap(*replica, gaps->second.front(), run)) return true;
   // A part of a gap may be from a branch that was overwritten. A later term then replaces it.
   const bool is_next = message.prev == replica->stored->last;
-  if ((!is_next && collected_bytes_ >= kMaxCollectedBytes) ||
-      !store_.add_remnants(message.to, run))
+  if ((!is_next && collected_bytes_ >= kMaxCollectedBytes) || !store_.add_remnants(message.to, run))
     return true;
   Cut& cut = cut_.at(message.to);
   cut.collected_bytes += run.size();

@@ -86,7 +86,8 @@ class GapFiller {
   }
   RunWriter& run() { return run_; }
 
-  /// Adds substitutes for the lost entries before `rest`, so that the later ones keep their indexes.
+  /// Adds substitutes for the lost entries before `rest`, so that the later ones keep their
+  /// indexes.
   void pass_gap(const EntryHeader& next, ByteView rest, size_t max_bytes) {
     if (next.base_offset > run_.end()) doubtful_.merge(std::exchange(whole_, {}));
     trust_surviving_markers(rest);
@@ -141,13 +142,15 @@ class GapFiller {
     if (doubtful_.empty() || !has_room) return run_.add_blank(next, offsets);
     // It has the serial of the producer's last marker, as the abort of an operator does.
     const int64_t producer = doubtful_.extract(doubtful_.begin()).value();
-    run_.add_abort(next, {producer, transactions_.open().at(producer).epoch, last_serial(producer)});
+    run_.add_abort(next,
+                   {producer, transactions_.open().at(producer).epoch, last_serial(producer)});
   }
 
   // The first batch that is left of a transaction opens it.
   void take_batch(EntryHeader header, ByteView body) {
     const auto producer = store::transactional_producer_of(body);
-    const bool opens = producer && !doubtful_.contains(*producer) && whole_.insert(*producer).second;
+    const bool opens =
+        producer && !doubtful_.contains(*producer) && whole_.insert(*producer).second;
     header.flags = opens ? EntryHeader::kOpensTransaction : 0;
     run_.add(header, body);
   }

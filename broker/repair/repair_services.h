@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/repair/cut_logs.h"
+#include "broker/repair/journal_repair.h"
 #include "broker/repair/mending.h"
 #include "broker/repair/read_back.h"
 #include "broker/repair/scrub.h"
@@ -18,6 +19,7 @@ struct RepairServices : Service {
         cut_logs(context),
         mending(context.turn, context.store, context.replicas, context.peers, context.catalog,
                 context.health, context.metrics, context.reporter),
+        journal_repair(context),
         read_back(context) {}
 
   void on_read(const store::ReadDone& event) override {
@@ -30,11 +32,13 @@ struct RepairServices : Service {
     scrub.tick();
     cut_logs.tick();
     mending.tick();
+    journal_repair.tick();
   }
 
   Scrub scrub;
   CutLogs cut_logs;
   Mending mending;
+  JournalRepair journal_repair;
   ReadBackReader read_back;
 };
 

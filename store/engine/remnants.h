@@ -15,8 +15,8 @@ constexpr const char* kRemnantsFile = "REMNANTS";
 /// It gives each entry to the truncated log that lacks it.
 EntryFinder remnant_finder(ReplicaTable& table);
 
-/// Searches the segment files beyond the end of each truncated log: those after a corrupt entry or a
-/// missing file. Blocks.
+/// Searches the segment files beyond the end of each truncated log: those after a corrupt entry or
+/// a missing file. Blocks.
 void find_remnants_in_segments(Disk& disk, ReplicaTable& table);
 
 /// Keeps the entry if the log lacks it and it fits between its neighbors. Of two entries with one

@@ -109,6 +109,8 @@ class ShardStore final : public Store {
 
   Result<bool> read(const ReadRequest& request, uint64_t ticket, ReadResult& result) override;
   Result<void> mend(Uid uid, ByteView run) override;
+  bool search_journal(size_t file, const std::vector<Uid>& logs,
+                      const std::function<void(Uid, const EntryView&)>& found) override;
   void mend_header(Uid uid, Index read) override;
   bool is_in_memory(Uid uid, Index index) const override;
   Bytes remnant(Uid uid, Index first, uint64_t max_bytes) const override;

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "store/engine/remnants.h"
 #include "store/engine/shard_store.h"
+#include "store/journal/side_file.h"
 
 namespace strandlog::store {
 
@@ -104,6 +105,23 @@ bool ShardStore::add_remnants(Uid uid, ByteView run) {
 std::optional<LogStart> ShardStore::start_among_remnants(Uid uid) const {
   const ReplicaLog* log = table_.find(uid);
   return log == nullptr ? std::nullopt : start_among_remnants_of(*log);
+}
+
+bool ShardStore::search_journal(size_t file, const std::vector<Uid>& logs,
+                                const std::function<void(Uid, const EntryView&)>& found) {
+  const auto names = disk_.list(kJournalDirectory);
+  if (!names.ok() || file >= names->size()) return false;
+  EntryFinder finder;
+  for (const Uid uid : logs) {
+    const ReplicaLog* log = table_.find(uid);
+    if (log == nullptr || !log->in_service()) continue;
+    finder.add(log->state().spec.group, [&, uid, log](const EntryView& entry) {
+      if (log->term_at(entry.header.index) == entry.header.term) found(uid, entry);
+    });
+  }
+  const auto bytes = read_whole_file(disk_, std::string(kJournalDirectory) + "/" + (*names)[file]);
+  if (bytes.ok()) finder.search(*bytes);
+  return true;
 }
 
 EndRecord ShardStore::end_record() const {

@@ -13,7 +13,8 @@ const GroupId kGroup{{1, 2, 3}};
 
 struct Reading {
   explicit Reading(std::vector<std::vector<uint8_t>> frames, int64_t from = 0,
-                   uint64_t max_unpacked = 1 << 20, std::vector<wire::TransactionRange> aborted = {})
+                   uint64_t max_unpacked = 1 << 20,
+                   std::vector<wire::TransactionRange> aborted = {})
       : position(from) {
     FetchedRun run;
     run.where = {"t", 0};

@@ -146,6 +146,37 @@ def test_a_single_broker_without_its_journal_keeps_what_its_segments_have():
         assert k.on_cluster("cat", "t", code=None).stdout.split() == [*exported, b"new"]
 
 
+def test_a_single_broker_repairs_a_segment_from_its_journal():
+    settings = ["--journal.file.bytes=1MiB", "--journal.max.bytes=20MiB"]
+    records = [b"<%03d>" % n + b"x" * 20_000 for n in range(200)]
+
+    def in_both():
+        root = pathlib.Path(k.data(1))
+        journal = b"".join(path.read_bytes() for path in root.glob("journal/*"))
+        return [
+            (path, at)
+            for path in root.glob("partitions/*/*.seg")
+            for record in records
+            if record in journal and (at := path.read_bytes().find(record)) >= 0
+        ]
+
+    with Daemons() as k:
+        k.start(1, *settings)
+        k.wait_healthy()
+        k.on_cluster("topic", "create", "t", "-p", "1")
+        for record in records:
+            k.produce("t", record + b"\n", "-z", "none")
+        k.stop()
+        path, at = in_both()[0]
+        with path.open("r+b") as file:
+            file.seek(at)
+            file.write(b"wrong")
+        k.start(1, *settings)
+        c.wait_for("all records", lambda: k.on_cluster("cat", "t", code=None).stdout.split() == records)
+        assert "from=journal" in k.log(1)
+        k.wait_healthy()
+
+
 def test_a_replica_without_any_trace_is_rebuilt():
     with Daemons(3) as k:
         fill(k)

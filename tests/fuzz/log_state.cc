@@ -11,8 +11,7 @@ void feed_log_state(ByteView input) {
     CHECK(*store::decode_trim_entry(kLast, again).value().prefix == *trim->prefix);
     CHECK(trim->prefix->find(trim->start.offset) == trim->prefix->parts.size());
   }
-  if (const auto marker = Marker::decode(input))
-    CHECK(Marker::decode(marker->encode(0)) == marker);
+  if (const auto marker = Marker::decode(input)) CHECK(Marker::decode(marker->encode(0)) == marker);
   if (auto table = store::ProducerTable::decode(input); table.ok()) {
     CHECK(store::ProducerTable::decode(table->encode()).value() == *table);
     table->cut(Index{2});

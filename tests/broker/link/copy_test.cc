@@ -122,8 +122,7 @@ TEST(CopiedEntries, ALongGapHasMarkersThatTheGapIndexFinds) {
   ASSERT_EQ(copied.entries.size(), 3U);
   for (const CopiedEntry& entry : copied.entries) {
     EXPECT_GT(entry.offsets, kLossMarkerOffsets);
-    EXPECT_EQ(Marker::decode(entry.body),
-              (Marker{Marker::kGapProducer, 0, 0, true}));
+    EXPECT_EQ(Marker::decode(entry.body), (Marker{Marker::kGapProducer, 0, 0, true}));
   }
 }
 

@@ -26,8 +26,7 @@ class RecordCountsTest : public BrokerOne {
     for (int i = 0; i < 3; ++i) CHECK(builder.add({.value = view_of(std::string(900, 'x'))}).ok());
     for (uint64_t serial = 1; serial <= 30; ++serial) {
       append(EntryKind::kData, 3, *builder.build(Codec::kNone));
-      if (has_transactions)
-        append(EntryKind::kMarker, 1, Marker{7, 0, serial, true}.encode(0));
+      if (has_transactions) append(EntryKind::kMarker, 1, Marker{7, 0, serial, true}.encode(0));
       if (serial % 12 == 0) append(EntryKind::kLossMarker, 1'999'999'000, {});
     }
   }
