@@ -203,19 +203,11 @@ OperatorRequests::Planned OperatorRequests::plan_for(
   if (partition->on(request.to) && !starts_over) {
     return Error{Code::kConflict, name + " already has a replica on " + name_of(request.to)};
   }
-  if (to->second.wanted != wire::Wanted::kActive || !health_.is_reachable(request.to)) {
-    return Error{Code::kConflict,
-                 name_of(request.to) +
-                     (health_.is_reachable(request.to) ? " is drained" : " is unreachable") +
-                     ": it cannot accept a replica now"};
-  }
-  const bool lacks_room = is_short(catalog_, request.where) ? health_.is_full(request.to)
-                                                            : health_.is_crowded(request.to);
-  if (lacks_room) {
-    return Error{Code::kDiskFull,
-                 name_of(request.to) +
-                     " has no space for the replica: its disk is full, or its logs use " +
-                     "90% of disk.budget"};
+  const ReplicaRefusal refusal = refusal_of(health_.as_target(request.to),
+                                            purpose_of_replica(catalog_, request.where, from->uid));
+  if (refusal != ReplicaRefusal::kNone) {
+    return Error{refusal == ReplicaRefusal::kNoRoom ? Code::kDiskFull : Code::kConflict,
+                 name_of(request.to) + " " + std::string(reason_for(refusal))};
   }
   if (request.dry_run) return {std::nullopt};
   return {wire::catalog::MoveReplica{request.where,

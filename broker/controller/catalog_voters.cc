@@ -29,7 +29,9 @@ std::optional<VoterChange> plan_rack_move(const Catalog& catalog, const View& vi
   ptrdiff_t fewest = neighbors;
   BrokerId to;
   for (const auto& [id, broker] : catalog.brokers()) {
-    if (own.on(id) || broker.software.rack.empty() || !view.is_good_target(catalog, id)) continue;
+    if (own.on(id) || broker.software.rack.empty() ||
+        !view.can_take(catalog, id, ReplicaPurpose::kImprovement))
+      continue;
     const ptrdiff_t there = replicas_in_rack(catalog, own, id, goes.uid);
     if (there >= fewest) continue;
     fewest = there;
@@ -88,7 +90,7 @@ std::string needless_critical_rack(const Catalog& catalog, const View& view) {
   const size_t may_fail = (own->replicas.size() - 1) / 2;
   std::map<std::string, size_t> brokers;
   for (const auto& [id, broker] : catalog.brokers()) {
-    if (!broker.software.rack.empty() && view.is_good_target(catalog, id))
+    if (!broker.software.rack.empty() && view.can_take(catalog, id, ReplicaPurpose::kImprovement))
       ++brokers[broker.software.rack];
   }
   size_t safe_places = 0;

@@ -15,8 +15,7 @@ class GrowthLedger {
  public:
   GrowthLedger(const Catalog& catalog, const View& view, const GrowthSpace& space) {
     for (const auto& [id, broker] : catalog.brokers()) {
-      if (view.is_good_target(catalog, id) && !view.is_crowded(id) && !view.gave_up(id))
-        room_[id] = space.room_on(id);
+      if (view.can_take(catalog, id, ReplicaPurpose::kImprovement)) room_[id] = space.room_on(id);
     }
   }
 

@@ -14,8 +14,7 @@ constexpr size_t kNewestPartitions = 256;  // which may be created, and not elec
 std::map<BrokerId, uint64_t> PartitionPlanner::live_brokers() const {
   std::map<BrokerId, uint64_t> load;
   for (const auto& [id, broker] : catalog_.brokers()) {
-    if (health_.is_reachable(id) && broker.wanted == wire::Wanted::kActive &&
-        !health_.disks().is_stalled(id))
+    if (can_take_replica(health_.as_target(id), ReplicaPurpose::kNewPartition))
       load[id] = catalog_.replica_count(id);
   }
   return load;

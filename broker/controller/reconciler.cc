@@ -217,9 +217,7 @@ class Planner {
     for (const BrokerId broker : partition.assigned) {
       if (partition.on(broker)) continue;
       is_complete = false;
-      const bool takes_it = catalog_.wanted(broker) == wire::Wanted::kActive &&
-                            !view_.is_crowded(broker) && !view_.gave_up(broker) &&
-                            !view_.is_stalled(broker);
+      const bool takes_it = view_.can_take(catalog_, broker, ReplicaPurpose::kReplacement);
       const Uid from = surplus ? surplus->uid : Uid{};
       if (!view_.fits(where, from, broker)) {
         view_.on_no_room(where, from, broker);
@@ -323,17 +321,10 @@ class Planner {
   /// Live brokers that take replicas, have room, and none of it.
   std::vector<BrokerId> free_for(const wire::TopicPartition& where,
                                  const CatalogPartition& partition, Uid from) const {
+    const ReplicaPurpose purpose = purpose_of_replica(catalog_, where, from);
     std::vector<BrokerId> free;
     for (const auto& [id, broker] : catalog_.brokers()) {
-      const auto& all = partition.replicas;
-      bool has_one = std::any_of(all.begin(), all.end(),
-                                 [on = id](const auto& replica) { return replica.broker == on; });
-      bool takes_some = alive(id) && broker.wanted == wire::Wanted::kActive && view_.has_room(id) &&
-                        !view_.is_stalled(id);
-      // A copy that there never was is not refused for what the others have.
-      bool takes_more = is_short(catalog_, where) ||
-                        (!view_.gave_up(id) && (from == Uid{} || !view_.is_crowded(id)));
-      if (!has_one && takes_some && takes_more) free.push_back(id);
+      if (partition.on(id) == nullptr && view_.can_take(catalog_, id, purpose)) free.push_back(id);
     }
     return free;
   }
@@ -406,9 +397,21 @@ bool View::is_sound(const Catalog& catalog, const wire::CatalogReplica& replica,
          !is_faulty(replica) && !is_damaged(replica) && is_in_sync(replica, partition);
 }
 
-bool View::is_good_target(const Catalog& catalog, BrokerId broker) const {
-  return presence(broker) == Presence::kAlive && catalog.wanted(broker) == wire::Wanted::kActive &&
-         has_room(broker) && !is_slow(broker);
+bool View::can_take(const Catalog& catalog, BrokerId broker, ReplicaPurpose purpose) const {
+  return can_take_replica({.is_reachable = presence(broker) == Presence::kAlive,
+                           .is_active = catalog.wanted(broker) == wire::Wanted::kActive,
+                           .is_stalled = is_stalled(broker),
+                           .is_full = !has_room(broker),
+                           .has_refused = gave_up(broker),
+                           .is_crowded = is_crowded(broker),
+                           .is_slow = is_slow(broker)},
+                          purpose);
+}
+
+ReplicaPurpose purpose_of_replica(const Catalog& catalog, const wire::TopicPartition& where,
+                                  Uid from) {
+  if (is_short(catalog, where)) return ReplicaPurpose::kInternalLog;
+  return from == Uid{} ? ReplicaPurpose::kMissingCopy : ReplicaPurpose::kReplacement;
 }
 
 ptrdiff_t replicas_in_rack(const Catalog& catalog, const CatalogPartition& partition,

@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/replica_admission.h"
 #include "broker/catalog/catalog.h"
 #include "broker/view/repairs.h"
 
@@ -60,8 +61,7 @@ struct View {
   /// Its broker is alive, and it is in service, in sync and without corrupt entries.
   bool is_sound(const Catalog& catalog, const wire::CatalogReplica& replica,
                 const CatalogPartition& partition) const;
-  /// It can take a replica that is not needed for redundancy.
-  bool is_good_target(const Catalog& catalog, BrokerId broker) const;
+  bool can_take(const Catalog& catalog, BrokerId broker, ReplicaPurpose purpose) const;
 };
 
 /// The replicas in the rack of `broker`, except `without`. 0 for a broker without a rack.
@@ -95,6 +95,10 @@ std::vector<wire::catalog::MoveReplica> plan_next_moves(const Catalog& catalog, 
 /// Whether its log begins anew after a while, as those of the cluster do: who takes records at all
 /// has room for it.
 bool is_short(const Catalog& catalog, const wire::TopicPartition& where);
+
+/// Of a new replica in the place of `from`, which is 0 if it comes beside the others.
+ReplicaPurpose purpose_of_replica(const Catalog& catalog, const wire::TopicPartition& where,
+                                  Uid from);
 
 /// Of the newcomers on each broker that has no room for them, the latest: it is to be given up, or
 /// what others have there would go for it. The rest may fit then. Not those that take the place of

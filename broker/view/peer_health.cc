@@ -93,6 +93,15 @@ void PeerHealth::watch_brokers(Time now) {
   }
 }
 
+TargetBroker PeerHealth::as_target(BrokerId broker) const {
+  return {.is_reachable = is_reachable(broker),
+          .is_active = catalog_.wanted(broker) == wire::Wanted::kActive,
+          .is_stalled = disks_.is_stalled(broker),
+          .is_full = is_full(broker),
+          .is_crowded = is_crowded(broker),
+          .is_slow = disks_.is_slow(broker)};
+}
+
 int64_t PeerHealth::unreachable_ms(BrokerId broker) const {
   const auto found = reachable_at_.find(broker);
   if (found == reachable_at_.end() || is_reachable(broker)) return 0;

@@ -6,6 +6,7 @@
 #include <set>
 #include <vector>
 
+#include "base/replica_admission.h"
 #include "broker/catalog/catalog.h"
 #include "broker/replication/peers.h"
 #include "broker/replication/replicas.h"
@@ -78,6 +79,7 @@ class PeerHealth {
   bool is_full(BrokerId broker) const { return full_brokers_.contains(broker); }
   /// Full, or near its `disk.budget`.
   bool is_crowded(BrokerId broker) const { return crowded_brokers_.contains(broker); }
+  TargetBroker as_target(BrokerId broker) const;
   /// The size to which logs must shrink to fit the broker's `disk.budget`; nothing if they fit.
   std::optional<uint64_t> longest_log(BrokerId broker) const;
   /// Corrupt entries of replicas that are in service on other brokers.

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/replica_admission.h"
+
 namespace strandlog::client {
 namespace {
 
@@ -33,10 +35,14 @@ std::string why_nobody(const wire::MetadataAnswer& metadata, const Partition& pa
     bool has_one = std::any_of(all.begin(), all.end(), [&](const Replica& replica) {
       return replica.broker == broker.address.broker;
     });
-    if (has_one || !broker.alive || broker.is_stalled || broker.wanted != wire::Wanted::kActive)
-      continue;
-    if (!broker.crowded) return "";
-    why = "no_room";
+    if (has_one) continue;
+    const ReplicaRefusal refusal = refusal_of({.is_reachable = broker.alive,
+                                               .is_active = broker.wanted == wire::Wanted::kActive,
+                                               .is_stalled = broker.is_stalled,
+                                               .is_crowded = broker.crowded},
+                                              ReplicaPurpose::kReplacement);
+    if (refusal == ReplicaRefusal::kNone) return "";
+    if (refusal == ReplicaRefusal::kNoRoom) why = "no_room";
   }
   return why;
 }

@@ -13,6 +13,7 @@ strandlog_test(base_test
     text_file_test.cc
     usable_cores_test.cc
     record_batch_test.cc
+    replica_admission_test.cc
     result_test.cc
     security_test.cc
   DEPS strandlog_security strandlog_base)
