@@ -84,6 +84,11 @@ class ProducerTable {
   /// Of its last entry. Requires a producer that the table has.
   Index last_index_of(int64_t producer) const { return producers_.at(producer).written; }
 
+  /// Of its last batch. Requires has_batch_of().
+  Offset last_offset_of(int64_t producer) const {
+    return producers_.at(producer).batches.back().offset;
+  }
+
   /// The log has grown by this data entry or marker.
   void add(const EntryHeader& header, ByteView body);
   /// Entries behind `last` are gone.

@@ -43,6 +43,20 @@ bool is_new_leader(const Replica& replica, Time now) {
   return replica.group->term() != Term{1} && now < replica.elected_at.plus_ms(kStaleMetadataMs);
 }
 
+// A forced recovery may have dropped acknowledged batches, which their producer never sends again.
+bool precedes_forced_recovery(const store::ReplicaState& log, int64_t producer) {
+  return log.producers.has_batch_of(producer) &&
+         log.next_offset > log.producers.last_offset_of(producer).plus(kLossMarkerOffsets);
+}
+
+// The client has no earlier batch that this one could overtake.
+Result<void> check_is_oldest(const Replica& replica, const store::ProducerBatch& batch,
+                             wire::EarlierBatches earlier, Time now) {
+  using enum wire::EarlierBatches;
+  if (earlier == kNoneAnywhere || (earlier == kNoneHere && !is_new_leader(replica, now))) return {};
+  return out_of_step(batch, Code::kBusy, "may have overtaken an earlier batch: retry");
+}
+
 // librdkafka can send a batch to the new leader just before it requeues the one that the former
 // leader failed. Before version 2.3, it takes OUT_OF_ORDER_SEQUENCE_NUMBER for that batch as fatal.
 Error gap_error(const Replica& replica, const store::ProducerBatch& batch,
@@ -206,9 +220,7 @@ Result<void> Produce::admit_unknown(const Replica& replica, const store::Produce
     return out_of_step(batch, Code::kUnknownProducer,
                        "follows batches that this partition no longer tracks");
   }
-  if (earlier == kNoneAnywhere || (earlier == kNoneHere && !is_new_leader(replica, turn_.now)))
-    return {};
-  return out_of_step(batch, Code::kBusy, "may have overtaken an earlier batch: retry");
+  return check_is_oldest(replica, batch, earlier, turn_.now);
 }
 
 // True when the log has the batch already: its first attempt was written. An error when what comes
@@ -234,7 +246,12 @@ Result<bool> Produce::is_written(const wire::ProduceRequest::Item& item, const B
       break;
     case Verdict::kGap:
       if (is_mutant(Mutant::kGapAccepted)) return false;
-      return gap_error(replica, *batch.producer, item.earlier, turn_.now);
+      // A transaction must fail, and the native producer begins a new epoch by itself.
+      if (item.serial != 0 || item.earlier == wire::EarlierBatches::kRequired ||
+          !precedes_forced_recovery(log, batch.producer->producer))
+        return gap_error(replica, *batch.producer, item.earlier, turn_.now);
+      TRY(check_is_oldest(replica, *batch.producer, item.earlier, turn_.now));
+      return false;
     case Verdict::kFenced:
       return out_of_step(*batch.producer, Code::kFenced,
                          "is fenced: the producer has since written with a newer epoch");

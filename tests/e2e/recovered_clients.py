@@ -1,0 +1,52 @@
+"""Clients and commands that must keep working while disks or brokers are lost."""
+
+import shutil
+
+import cases
+import cluster as c
+import confluent_kafka
+from daemons import Daemons
+
+
+def start(k, broker, *settings):
+    k.start(broker, f"--listen.kafka=127.0.0.1:{k.port(broker) + 1}", *settings)
+
+
+def start_all(k, *settings):
+    for broker in (1, 2, 3):
+        start(k, broker, *settings)
+    k.initialize()
+    k.on_cluster("topic", "create", "t", "-p", "1")
+
+
+def test_an_idempotent_producer_continues_after_a_forced_recovery():
+    errors = []
+
+    def send(value):
+        producer.produce("t", value, callback=lambda error, _: errors.append(error))
+        assert producer.flush(c.DEADLINE) == 0
+
+    with Daemons(3) as k:
+        start_all(k)
+        producer = confluent_kafka.Producer(
+            {"bootstrap.servers": k.kafka_servers, "enable.idempotence": True}
+        )
+        send("kept")
+        c.wait_for("all have it", lambda: k.has_whole_log("t", 1, 2, 3))
+        k.stop(3)
+        send("lost")
+        for broker in (1, 2):
+            k.stop(broker)
+            shutil.rmtree(k.data(broker))
+        for broker in (1, 2, 3):
+            start(k, broker)
+        c.wait_for("a plan", lambda: b"ready" in k.on_cluster("restore", "plan", code=None).stdout)
+        k.on_cluster("restore", "force", "--yes")
+        send("first")
+        send("second")
+        assert errors == [None] * 4
+        assert k.on_cluster("cat", "t", code=7).stdout.split() == [b"kept", b"first", b"second"]
+
+
+if __name__ == "__main__":
+    cases.main(__file__)
