@@ -195,8 +195,10 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicReques
   const bool is_told = request.replication != 0;
   const uint32_t copies =
       is_told ? request.replication : std::min(kDefaultReplicas, staying_broker_count(catalog_));
-  const uint32_t at_first = is_told ? planner_.asked_at_first(copies)
-                                    : replicas_at_first(copies, planner_.live_brokers().size());
+  // Like a topic with the default factor, a restored one gets its other replicas later.
+  const uint32_t at_first = is_told && !request.settings.contains(kRestoreId)
+                                ? planner_.asked_at_first(copies)
+                                : replicas_at_first(copies, planner_.live_brokers().size());
   wire::catalog::CreateTopic command;
   command.topic = random_.uuid<TopicId>();
   command.name = request.name;

@@ -48,5 +48,18 @@ def test_an_idempotent_producer_continues_after_a_forced_recovery():
         assert k.on_cluster("cat", "t", code=7).stdout.split() == [b"kept", b"first", b"second"]
 
 
+def test_a_topic_is_restored_while_a_broker_is_down(tmp_path):
+    archive = f"--archive.url=file://{tmp_path}"
+    with Daemons(3) as k:
+        start_all(k, archive)
+        k.produce("t", b"record\n")
+        k.on_cluster("backup", "create")
+        k.stop(3)
+        k.on_cluster("backup", "restore-topic", "t", "--as", "copy")
+        assert k.lines("copy") == [b"record"]
+        start(k, 3, archive)
+        c.wait_for("it has all replicas", lambda: k.has_whole_log("copy", 1, 2, 3))
+
+
 if __name__ == "__main__":
     cases.main(__file__)
