@@ -17,6 +17,8 @@ inline constexpr ConditionKind kConditionKinds[] = {
     {"backup-failing", "runbooks/backups.md#backups-fail", "Restore points fail or are overdue"},
     {"broker-id-conflict", "runbooks/brokers.md#two-brokers-have-the-same-id",
      "Two processes run with one broker ID", 3000},
+    {"broker-unstable", "runbooks/brokers.md#a-broker-keeps-failing",
+     "A running broker has had several outages that add up to replace.after", 1500},
     {"budget-deleting", "runbooks/disks.md#a-broker-exceeds-its-disk-budget",
      "The disk budget has deleted records in the last 5 minutes"},
     {"budget-exceeded", "runbooks/disks.md#a-broker-exceeds-its-disk-budget",

@@ -418,6 +418,14 @@ const std::vector<BrokerSetting>& broker_settings() {
             "if a broker is unreachable or its disk keeps stalling for this long, its replicas are "
             "rebuilt on other brokers"},
        reloadable<&BrokerConfig::replace_after_ms>()},
+      {{.name = "replace.drained.after",
+        .type = OptionType::kDuration,
+        .fallback = "1d",
+        .min = 1000,
+        .max = 365 * kDayMs,
+        .help = "a drained broker keeps its replicas until it has been unreachable for this long, "
+                "and at least for replace.after"},
+       reloadable<&BrokerConfig::replace_drained_after_ms>()},
       {{.name = "repair.enable",
         .type = OptionType::kBool,
         .fallback = "true",

@@ -123,6 +123,7 @@ struct BrokerConfig {
   uint32_t max_message_bytes = 1048588;   ///< one record batch
   int64_t create_timeout_ms = 10'000;     ///< an unfinished creation begins anew elsewhere
   int64_t replace_after_ms = 600'000;     ///< replicas of a silent broker are made elsewhere
+  int64_t replace_drained_after_ms = 86'400'000;
   bool repairs_enabled = true;            ///< see broker/view/repairs.h
   uint64_t restore_bytes_per_second = 0;  ///< to replicas that are being made anew; 0: no limit
   uint64_t restore_busy_bytes_per_second = 40u << 20;  ///< the same while clients write; 0: as ever

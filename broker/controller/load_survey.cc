@@ -14,6 +14,9 @@ bool LoadSurvey::watch_brokers() {
   for (const auto& [id, broker] : catalog_.brokers()) {
     const Reachability now{health_.is_reachable(id), broker.start, turn_.now};
     Reachability& known = brokers_.try_emplace(id, now).first->second;
+    absences_.try_emplace(id, turn_.now)
+        .first->second.update(turn_.now, now.is_reachable, broker.wanted == wire::Wanted::kDraining,
+                              config_.replace_after_ms);
     if (health_.disks().is_outlier(id) &&
         std::cmp_greater_equal(health_.disks().report_of(id).stalling_ms,
                                config_.replace_after_ms)) {
@@ -66,8 +69,13 @@ bool LoadSurvey::is_settled(BrokerId broker) const {
 
 bool LoadSurvey::is_resting(BrokerId broker) const {
   const auto known = brokers_.find(broker);
-  return health_.disks().is_slow(broker) ||
+  return health_.disks().is_slow(broker) || absence_of(broker).is_unstable() ||
          (known != brokers_.end() && turn_.now < known->second.rests_until);
+}
+
+Absence LoadSurvey::absence_of(BrokerId broker) const {
+  const auto found = absences_.find(broker);
+  return found == absences_.end() ? Absence(turn_.now) : found->second;
 }
 
 // A hold that ends much later than any could now was made with a wrong clock.

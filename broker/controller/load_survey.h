@@ -9,6 +9,7 @@
 #include "broker/catalog/catalog.h"
 #include "broker/common/config.h"
 #include "broker/common/turn.h"
+#include "broker/controller/absence.h"
 #include "broker/view/partition_locator.h"
 #include "broker/view/peer_health.h"
 
@@ -49,7 +50,9 @@ class LoadSurvey {
   /// Its disk is slow, or was stalling for `replace.after` not long ago. Such a disk may only look
   /// fast because it has been evacuated. The pause is six times `replace.after`, doubles with each
   /// repetition up to 96 times, and ends when the broker restarts or the controller changes.
+  /// An unstable broker rests too.
   bool is_resting(BrokerId broker) const;
+  Absence absence_of(BrokerId broker) const;
   /// Nobody has asked for anything else, and every replica is in service.
   bool is_free_to_change(const CatalogPartition& partition) const;
   /// The same, except that the leadership of a pinned partition may return to its first broker.
@@ -86,6 +89,7 @@ class LoadSurvey {
   const PartitionLocator& locator_;
   const PeerHealth& health_;
   std::map<BrokerId, Reachability> brokers_;
+  std::map<BrokerId, Absence> absences_;
   std::map<TopicId, std::vector<uint64_t>> sizes_;
   std::map<wire::TopicPartition, Transfer> transfers_;
   wire::TopicPartition next_;

@@ -14,7 +14,7 @@ namespace strandlog::broker {
 enum class Presence {
   kAlive,
   kAway,  ///< silent; its disk is taken to be there
-  kGone,  ///< away for replace.after
+  kGone,  ///< away for replace.after in sum, or for replace.drained.after if drained
 };
 /// What the catalog does not know.
 struct View {

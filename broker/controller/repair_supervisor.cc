@@ -18,6 +18,7 @@ void RepairSupervisor::tick() {
   adjust_factors();
   watch_racks();
   watch_failing_disks();
+  watch_unstable_brokers();
   watch_lost_majorities();
 }
 
@@ -80,6 +81,24 @@ void RepairSupervisor::watch_failing_disks() {
   }
 }
 
+// While it is down, `health` reports that anyway.
+void RepairSupervisor::watch_unstable_brokers() {
+  for (const auto& [id, broker] : catalog_.brokers()) {
+    const Absence absence = survey_.absence_of(id);
+    if (!health_.is_reachable(id) || !absence.is_unstable() ||
+        absence.uptime_ms() >= config_.replace_after_ms)
+      continue;
+    reporter_.conditions().raise(
+        condition_kind("broker-unstable"),
+        "reports that the recent outages of " + name_of(id) + " add up to replace.after");
+  }
+}
+
+bool RepairSupervisor::has_long_outage(BrokerId broker) const {
+  return !health_.is_reachable(broker) &&
+         survey_.absence_of(broker).outage_ms() >= config_.replace_after_ms;
+}
+
 // Empty if the partition needs nothing, or if the survivor of two replicas reports for itself.
 std::string RepairSupervisor::advice_for(const wire::TopicPartition& where,
                                          const View& view) const {
@@ -91,7 +110,7 @@ std::string RepairSupervisor::advice_for(const wire::TopicPartition& where,
   for (const wire::CatalogReplica& replica : partition->replicas) {
     if (catalog_.is_lost(replica)) {
       ++lost;
-    } else if (view.presence(replica.broker) == Presence::kGone) {
+    } else if (has_long_outage(replica.broker)) {
       gone.push_back(replica.broker);
     }
   }
@@ -135,8 +154,7 @@ void RepairSupervisor::on_survivor(const wire::SurvivorReport& report) {
 
 bool RepairSupervisor::releases_stale(BrokerId broker, const StoreId& store, bool is_doubled) {
   const View view = replicas_.view();
-  const Presence presence = view.presence(broker);
-  if (is_doubled ? presence != Presence::kGone : presence == Presence::kAlive) return false;
+  if (is_doubled ? !has_long_outage(broker) : health_.is_reachable(broker)) return false;
   const std::optional<size_t> offline = partitions_left_offline(catalog_, view, store);
   if (!offline || (*offline > 0 && !view.may_repair)) return false;
   if (*offline > 0) {

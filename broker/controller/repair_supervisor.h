@@ -37,6 +37,9 @@ class RepairSupervisor {
   void watch_racks();
   void watch_lost_majorities();
   void watch_failing_disks();
+  void watch_unstable_brokers();
+  /// It has been unreachable for `replace.after` without a break.
+  bool has_long_outage(BrokerId broker) const;
   std::string advice_for(const wire::TopicPartition& where, const View& view) const;
   void report_once(BrokerId broker, const StoreId& store, const Repair& repair);
 

@@ -13,7 +13,7 @@ constexpr size_t kRestartsPerLook = 100;
 }  // namespace
 
 void ReplicaSupervisor::replace_replicas() {
-  call_the_roll();
+  watch_disks();
   note_damage();
   restart_creations(move_replicas());
 }
@@ -27,11 +27,8 @@ void ReplicaSupervisor::cancel_moves() {
   make_room();
 }
 
-// A leader that is new to office gives everybody the whole time.
-void ReplicaSupervisor::call_the_roll() {
+void ReplicaSupervisor::watch_disks() {
   for (const auto& [id, broker] : catalog_.brokers()) {
-    Time& heard = heard_.try_emplace(id, turn_.now).first->second;
-    if (health_.is_reachable(id)) heard = turn_.now;
     if (health_.disks().is_outlier(id)) {
       outlier_since_.try_emplace(id, turn_.now);
     } else {
@@ -57,9 +54,13 @@ void ReplicaSupervisor::note_damage() {
 
 Presence ReplicaSupervisor::presence_of(BrokerId broker) const {
   if (health_.is_reachable(broker)) return Presence::kAlive;
-  auto heard = heard_.find(broker);
-  bool gone = heard != heard_.end() && turn_.now >= heard->second.plus_ms(config_.replace_after_ms);
-  return gone ? Presence::kGone : Presence::kAway;
+  const Absence absence = survey_.absence_of(broker);
+  const bool is_gone =
+      catalog_.wanted(broker) == wire::Wanted::kDraining
+          ? absence.outage_ms() >=
+                std::max(config_.replace_after_ms, config_.replace_drained_after_ms)
+          : std::max(absence.outage_ms(), absence.sum_ms()) >= config_.replace_after_ms;
+  return is_gone ? Presence::kGone : Presence::kAway;
 }
 
 // A disk counts as slow for a while after its last stall, so its own report must agree.

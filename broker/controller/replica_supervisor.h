@@ -52,7 +52,7 @@ class ReplicaSupervisor {
   }
 
  private:
-  void call_the_roll();
+  void watch_disks();
   void note_damage();
   Presence presence_of(BrokerId broker) const;
   bool is_failing(BrokerId broker) const;
@@ -80,7 +80,6 @@ class ReplicaSupervisor {
   Refusals refusals_;
   PlanCursor cursor_;
   std::map<uint64_t, Time> unfinished_;  ///< creation numbers, and when they were first seen
-  std::map<BrokerId, Time> heard_;       ///< when each broker was last reachable
   std::map<Uid, Time> damaged_since_;
   std::map<BrokerId, Time> outlier_since_;  ///< of its disk
   std::set<BrokerId> evacuations_;          ///< reported, and the disk has not recovered since

@@ -78,6 +78,58 @@ TEST(CatalogVoters, ADeadOneIsReplacedIfThereIsASpare) {
   run.expect(run.holders("") == Brokers{1, 2, 3, 4, 6}, "the spare does not vote");
 }
 
+/// A broker that has replicas of "t", and is not the controller.
+size_t some_holder(Unattended& run) {
+  const Brokers holders = run.holders("t");
+  return holders.front() == run.leader("") ? holders.back() : holders.front();
+}
+
+TEST(Absences, OfACrashLoopAddUp) {
+  Unattended run({.brokers = 4});
+  run.create("t", 1, 3);
+  const size_t crashing = some_holder(run);
+  for (int crashes = 0; crashes < 5; ++crashes) {
+    run.broker(crashing).kill();
+    run.wait_ms(Unattended::kReplaceAfterMs / 2);
+    run.start(crashing);
+    run.wait_ms(3000);
+  }
+  run.expect(std::ranges::count(run.holders("t"), crashing) == 0, "a crash loop is not replaced");
+  run.expect(run.health_says("add up to replace.after"), "health passes between the crashes");
+  run.expect_no_loss();
+  run.cluster.expect_healthy();
+}
+
+TEST(Absences, OfOccasionalRestartsAreForgotten) {
+  Unattended run(
+      {.brokers = 4, .configure = [](auto& config) { config.balance.is_enabled = false; }});
+  run.create("t", 1, 3);
+  const Brokers before = run.holders("t");
+  const size_t restarting = some_holder(run);
+  for (int restarts = 0; restarts < 5; ++restarts) {
+    run.broker(restarting).kill();
+    run.wait_ms(4000);
+    run.start(restarting);
+    run.wait_ms(50'000);
+  }
+  run.expect(run.holders("t") == before, "restarts have cost a replica");
+}
+
+TEST(Absences, OfADrainedBrokerCostItsReplicasOnlyAfterTheStatedTime) {
+  Unattended run({.brokers = 4, .configure = [](auto& config) {
+                    config.replace_drained_after_ms = 2 * Unattended::kStaysManualMs;
+                  }});
+  run.create("t", 1, 3);
+  const Brokers before = run.holders("t");
+  const size_t drained = some_holder(run);
+  ASSERT_TRUE(
+      run.cluster.admin().want_broker(static_cast<int32_t>(drained), wire::Wanted::kDraining).ok());
+  run.wait_ms(3000);
+  run.broker(drained).kill();
+  run.expect_always([&] { return run.holders("t") == before; }, "maintenance has emptied a broker");
+  run.expect_redundancy();
+}
+
 TEST(Retirement, ChangesOnlyWhatARestartWaitsFor) {
   Unattended run({.brokers = 3, .spares = 1, .configure = [](auto& config) {
                     config.max_feature_level = kFloorFeatureLevel;
