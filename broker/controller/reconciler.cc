@@ -33,6 +33,10 @@ bool may_be_new_voter(const StoreId& store, const CatalogPartition& partition) {
   return move && move->to.store == store && partition.made.contains(move->to.uid);
 }
 
+bool has_voter_on(const StoreId& store, const CatalogPartition& partition) {
+  return std::ranges::count(partition.replicas, store, &wire::CatalogReplica::store) > 0;
+}
+
 class Planner {
  public:
   Planner(const Catalog& catalog, const View& view) : catalog_(catalog), view_(view) {}
@@ -92,13 +96,11 @@ class Planner {
 
   bool is_well_without(const StoreId& store, const CatalogPartition& partition) const {
     const auto& all = partition.replicas;
-    bool is_there = std::any_of(all.begin(), all.end(),
-                                [&](const auto& replica) { return replica.store == store; });
     if (may_be_new_voter(store, partition)) return false;
     auto whole = std::count_if(all.begin(), all.end(), [&](const auto& replica) {
       return is_healthy(replica, partition) && !view_.is_damaged(replica);
     });
-    return !is_there || static_cast<size_t>(whole) >= majority(partition);
+    return !has_voter_on(store, partition) || static_cast<size_t>(whole) >= majority(partition);
   }
 
   std::vector<wire::catalog::MoveReplica> take(size_t most) {
@@ -496,6 +498,22 @@ bool can_spare(const Catalog& catalog, const View& view, const StoreId& store) {
     all &= planner.is_well_without(store, partition);
   });
   return all;
+}
+
+bool votes_anywhere(const Catalog& catalog, const StoreId& store) {
+  bool votes = false;
+  look_at_all(catalog,
+              [&](const auto&, const auto& partition) { votes |= has_voter_on(store, partition); });
+  return votes;
+}
+
+bool is_needed_for_a_majority(const Catalog& catalog, const View& view, const StoreId& store) {
+  const Planner planner(catalog, view);
+  bool is_needed = false;
+  look_at_all(catalog, [&](const auto&, const auto& partition) {
+    is_needed |= has_voter_on(store, partition) && !planner.can_change(partition);
+  });
+  return is_needed;
 }
 
 std::optional<size_t> partitions_left_offline(const Catalog& catalog, const View& view,

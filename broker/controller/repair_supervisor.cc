@@ -9,7 +9,6 @@
 
 namespace strandlog::broker {
 namespace {
-// The store that has the ID may only be restarting.
 constexpr int64_t kDuplicateStoppedMs = 10'000;
 constexpr int64_t kResumeCheckMs = 1000;  // it visits every partition
 }  // namespace
@@ -173,7 +172,11 @@ bool RepairSupervisor::lets_resume(BrokerId broker, const StoreId& store) {
       health_.unreachable_ms(broker) < kDuplicateStoppedMs || turn_.now < next_resume_check_)
     return false;
   next_resume_check_ = turn_.now.plus_ms(kResumeCheckMs);
-  if (!can_spare(catalog_, replicas_.view(), known->second.address.store)) return false;
+  const View view = replicas_.view();
+  const StoreId& successor = known->second.address.store;
+  const bool may_be_restarting = !has_long_outage(broker) && votes_anywhere(catalog_, successor) &&
+                                 !is_needed_for_a_majority(catalog_, view, store);
+  if (may_be_restarting || !can_spare(catalog_, view, successor)) return false;
   report_once(broker, store,
               {repairs::kOriginalResumes, name_of(broker),
                "the process that took its ID has stopped, and no partition needs that disk"});

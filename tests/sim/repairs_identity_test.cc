@@ -211,12 +211,23 @@ class Duplicates : public testing::Test {
     run_.expect(!is_member(run_, 3), "the original has displaced a running broker");
   }
 
-  Unattended run_{{.configure = [](auto& config) { config.replace_after_ms = 600'000; }}};
+  static constexpr int64_t kReplaceAfterMs = 2 * Unattended::kStaysManualMs;
+  Unattended run_{{.configure = [](auto& config) { config.replace_after_ms = kReplaceAfterMs; }}};
   std::unique_ptr<SimBroker> duplicate_ = machine_like(run_, 3, "duplicate");
 };
 
+TEST_F(Duplicates, KeepTheIdThroughARestart) {
+  duplicate_->kill();
+  run_.expect_always([&] { return !is_member(run_, 3); }, "a restart has cost a successor its ID");
+  ASSERT_TRUE(duplicate_->start());
+  run_.wait_ms(5000);
+  run_.expect(!is_member(run_, 3) && run_.repairs("original-resumes") == 0, "it has not returned");
+  duplicate_->kill();
+}
+
 TEST_F(Duplicates, GiveWayToTheOriginalOnceTheyStop) {
   duplicate_->kill();
+  run_.wait_ms(kReplaceAfterMs);
   run_.expect_redundancy();
   run_.expect(run_.repairs("original-resumes") == 1, "the repair is not one event");
   ASSERT_TRUE(duplicate_->start());
@@ -225,6 +236,19 @@ TEST_F(Duplicates, GiveWayToTheOriginalOnceTheyStop) {
   run_.expect_always([&] { return is_member(run_, 3); }, "the duplicate has taken the ID again");
   duplicate_->kill();
   run_.expect_no_loss();
+}
+
+TEST(Successors, GiveWaySoonToADiskThatAPartitionNeeds) {
+  Unattended run({.configure = [](auto& config) { config.replace_after_ms = 600'000; }});
+  run.create("scratch", 3, 1);
+  const auto successor = machine_like(run, 3, "successor");
+  run.broker(3).kill();
+  ASSERT_TRUE(successor->start());
+  run.wait_ms(15'000);
+  run.start(3);
+  run.wait_ms(15'000);
+  successor->kill();
+  run.expect_soon([&] { return is_member(run, 3); }, "the only copy has to wait");
 }
 
 TEST_F(Duplicates, KeepTheIdWhileAPartitionNeedsTheirDisk) {
