@@ -125,6 +125,7 @@ strandlog_library(broker
     controller/load_survey.cc
     controller/partition_planner.cc
     controller/placement.cc
+    controller/rack_exposure.cc
     controller/reassignment.cc
     controller/reconciler.cc
     controller/refusals.cc

@@ -306,6 +306,7 @@ struct PartitionRow {
   std::optional<PartitionRecovery> recovery = {};
   Uid barred = {};
   Offset offset_floor = {};
+  bool is_relocated = false;
   bool operator==(const PartitionRow&) const = default;
 };
 /// A replica of a deleted topic whose store has not confirmed its destruction.

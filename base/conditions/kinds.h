@@ -79,6 +79,8 @@ inline constexpr ConditionKind kConditionKinds[] = {
      "The OAuth keys could not be read for 30 seconds", 2000, 30'000},
     {"partition-limit", "runbooks/clients.md#a-limit-is-reached",
      "New partitions have been refused for a minute", 300'000, 60'000},
+    {"partitions-in-one-rack", "runbooks/replication.md#one-rack-holds-a-partition",
+     "Partitions would not survive the loss of one rack, although they could", 1500},
     {"peer-link-broken", "runbooks/brokers.md#a-peer-connection-is-broken",
      "The broker cannot reach a broker that others reach", 500},
     {"peer-too-old", "runbooks/brokers.md#a-broker-is-too-old",

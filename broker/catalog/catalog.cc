@@ -336,6 +336,8 @@ void Catalog::apply_one(const wire::catalog::MoveReplica& command) {
       (is_manual || std::ranges::count(partition->assigned, command.to.broker) == 0)) {
     partition->clear_assignment();
   }
+  if (comes && !is_rebuild && feature_level() >= kLevelSalvage)
+    partition->is_relocated = !is_manual;
   partition->held_until_ms = std::max(partition->held_until_ms, command.held_until_ms);
   note_move(command.where, *partition);
 }

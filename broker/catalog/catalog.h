@@ -50,6 +50,9 @@ struct CatalogPartition {
   /// No new record gets a lower offset. It follows the log's end in steps of a billion, and a
   /// forced recovery raises it beyond all that the lost replicas can have used.
   Offset offset_floor = {};
+  /// From feature level 24: the cluster, and not an operator, has made the last move between
+  /// brokers.
+  bool is_relocated = false;
   bool operator==(const CatalogPartition&) const = default;
 
   /// As `held_until_ms`: it was created on the `assigned` brokers, and is held while it has those.

@@ -95,6 +95,7 @@ wire::catalog::PartitionRow row_of(const wire::TopicPartition& where,
   row.held_until_ms = partition.held_until_ms;
   row.barred = partition.barred;
   row.offset_floor = partition.offset_floor;
+  row.is_relocated = partition.is_relocated;
   if (partition.recovery != wire::PartitionRecovery{}) row.recovery = partition.recovery;
   row.written_off = {partition.written_off.begin(), partition.written_off.end()};
   return row;
@@ -137,6 +138,7 @@ class Reader {
     partition.held_until_ms = row.held_until_ms;
     partition.barred = row.barred;
     partition.offset_floor = row.offset_floor;
+    partition.is_relocated = row.is_relocated;
     partition.recovery = row.recovery.value_or(wire::PartitionRecovery{});
     partition.written_off = {row.written_off.begin(), row.written_off.end()};
     wire::TopicPartition where{row.topic, row.number};

@@ -1,7 +1,6 @@
 #include "broker/controller/catalog_voters.h"
 
 #include <algorithm>
-#include <map>
 #include <tuple>
 
 #include "base/quantity_text.h"
@@ -82,25 +81,6 @@ std::optional<VoterChange> plan_voter_change(const Catalog& catalog, const View&
   }
   if (!view.may_rearrange || view.is_held(*own)) return std::nullopt;
   return plan_rack_move(catalog, view, *own, goes);
-}
-
-std::string needless_critical_rack(const Catalog& catalog, const View& view) {
-  const CatalogPartition* own = catalog.partition(kCatalogPartition);
-  if (own == nullptr) return "";
-  const size_t may_fail = (own->replicas.size() - 1) / 2;
-  std::map<std::string, size_t> brokers;
-  for (const auto& [id, broker] : catalog.brokers()) {
-    if (!broker.software.rack.empty() && view.can_take(catalog, id, ReplicaPurpose::kImprovement))
-      ++brokers[broker.software.rack];
-  }
-  size_t safe_places = 0;
-  for (const auto& [rack, count] : brokers) safe_places += std::min(count, may_fail);
-  if (safe_places < own->replicas.size()) return "";
-  for (const wire::CatalogReplica& voter : own->replicas) {
-    if (static_cast<size_t>(replicas_in_rack(catalog, *own, voter.broker, Uid{})) > may_fail)
-      return catalog.rack(voter.broker);
-  }
-  return "";
 }
 
 }  // namespace strandlog::broker

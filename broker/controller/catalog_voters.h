@@ -2,7 +2,6 @@
 #pragma once
 
 #include <optional>
-#include <string>
 
 #include "broker/controller/reconciler.h"
 
@@ -22,9 +21,5 @@ struct VoterChange {
 /// The next step, for a catalog without a move in which no voter can be replaced. It never leaves
 /// fewer than three sound voters, because with one or two the next loss of a disk would be fatal.
 std::optional<VoterChange> plan_voter_change(const Catalog& catalog, const View& view);
-
-/// A rack whose loss would leave the catalog without a majority, although the live brokers allow a
-/// placement without such a rack. Empty if there is none.
-std::string needless_critical_rack(const Catalog& catalog, const View& view);
 
 }  // namespace strandlog::broker

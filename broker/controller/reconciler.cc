@@ -9,6 +9,7 @@
 
 #include "broker/catalog/internal_replicas.h"
 #include "broker/controller/catalog_voters.h"
+#include "broker/controller/rack_exposure.h"
 
 namespace strandlog::broker {
 namespace {
@@ -59,6 +60,9 @@ class Planner {
   void look_at(const wire::TopicPartition& where, const CatalogPartition& partition) {
     if (!partition.created) return;
     if (!can_change(partition)) return view_.on_no_majority(where);
+    const wire::CatalogReplica* exposed =
+        where == kCatalogPartition ? nullptr : racks_.replica_in_critical_rack(partition);
+    if (exposed != nullptr) view_.on_exposed(where);
     if (partition.move) return;
     size_t spare = healthy(partition) - majority(partition);
     // The first that somebody can take: one that nobody can take holds up no other.
@@ -78,6 +82,8 @@ class Planner {
       grow(spare, partition);
     } else if (partition.replicas.size() < partition.copies) {
       wish_elsewhere(spare, where, partition, Uid{});
+    } else if (exposed != nullptr) {
+      spread_again(spare, where, partition, *exposed);
     }
   }
 
@@ -167,7 +173,8 @@ class Planner {
     const auto others = static_cast<size_t>(std::ranges::count_if(all, [&](const auto& replica) {
       return !view_.is_failing(replica.broker) && view_.is_sound(catalog_, replica, partition);
     }));
-    if (others < majority(partition) || !wish_elsewhere(spare, where, partition, goes->uid, true))
+    if (others < majority(partition) ||
+        !wish_elsewhere(spare, where, partition, goes->uid, view_.is_slow))
       return false;
     wishes_.back().evacuates = goes->broker;
     view_.on_repair(where,
@@ -184,6 +191,25 @@ class Planner {
                                 : wish(spare, kCatalogPartition, own, change->goes.uid, change->to);
     if (is_planned) view_.on_repair(kCatalogPartition, std::move(change->repair));
     return is_planned;
+  }
+
+  /// Undoes a repair that had no better rack. While the balancer runs, it does that itself.
+  void spread_again(size_t spare, const wire::TopicPartition& where,
+                    const CatalogPartition& partition, const wire::CatalogReplica& goes) {
+    const auto is_sound = [&](const auto& one) { return view_.is_sound(catalog_, one, partition); };
+    if (!view_.may_repair || view_.may_rearrange || !partition.is_relocated ||
+        !partition.assigned.empty() || view_.is_held(partition) ||
+        !std::ranges::all_of(partition.replicas, is_sound))
+      return;
+    const auto is_no_better = [&](BrokerId broker) {
+      return catalog_.rack(broker).empty() || view_.is_slow(broker) ||
+             in_rack(partition, broker, goes.uid) >= RackExposure::tolerance_of(partition);
+    };
+    if (!wish_elsewhere(spare, where, partition, goes.uid, is_no_better)) return;
+    wishes_.back().is_reassignment = true;
+    view_.on_repair(
+        where, {repairs::kRacks, name_of(catalog_, where),
+                "an earlier move has left its majority in rack " + catalog_.rack(goes.broker)});
   }
 
   /// Nobody takes its place. False unless the others have a majority among themselves.
@@ -332,9 +358,10 @@ class Planner {
   }
 
   bool wish_elsewhere(size_t spare, const wire::TopicPartition& where,
-                      const CatalogPartition& partition, Uid from, bool needs_fast_disk = false) {
+                      const CatalogPartition& partition, Uid from,
+                      const std::function<bool(BrokerId)>& is_excluded = {}) {
     std::vector<BrokerId> free = free_for(where, partition, from);
-    if (needs_fast_disk) std::erase_if(free, view_.is_slow);
+    if (is_excluded) std::erase_if(free, is_excluded);
     if (free.empty()) return false;
     const BrokerId first = free.front();
     std::erase_if(free, [&](BrokerId broker) { return !view_.fits(where, from, broker); });
@@ -375,6 +402,7 @@ class Planner {
 
   const Catalog& catalog_;
   const View& view_;
+  const RackExposure racks_{catalog_, view_};
   std::map<BrokerId, size_t> load_;       ///< topics' replicas of each; counted when needed
   std::map<BrokerId, size_t> under_way_;  ///< to each, that can end
   std::vector<Wish> wishes_;

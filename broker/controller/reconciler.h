@@ -57,6 +57,8 @@ struct View {
                                                                           const auto&) {};
   /// Is called for a partition that has no majority to rebuild from.
   std::function<void(const wire::TopicPartition&)> on_no_majority = [](const auto&) {};
+  /// Is called for a topic's partition that has a replica in a critical rack; see RackExposure.
+  std::function<void(const wire::TopicPartition&)> on_exposed = [](const auto&) {};
 
   /// Its broker is alive, and it is in service, in sync and without corrupt entries.
   bool is_sound(const Catalog& catalog, const wire::CatalogReplica& replica,

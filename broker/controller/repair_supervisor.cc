@@ -4,8 +4,8 @@
 
 #include "base/quantity_text.h"
 #include "broker/catalog/internal_replicas.h"
-#include "broker/controller/catalog_voters.h"
 #include "broker/controller/growth.h"
+#include "broker/controller/rack_exposure.h"
 
 namespace strandlog::broker {
 namespace {
@@ -50,7 +50,23 @@ void RepairSupervisor::adjust_factors() {
 
 void RepairSupervisor::watch_racks() {
   const View view = replicas_.view();
-  const std::string rack = needless_critical_rack(catalog_, view);
+  const RackExposure racks(catalog_, view);
+  const auto critical_rack = [&](const wire::TopicPartition& where) {
+    const CatalogPartition* partition = catalog_.partition(where);
+    const auto* replica =
+        partition != nullptr ? racks.replica_in_critical_rack(*partition) : nullptr;
+    return replica != nullptr ? catalog_.rack(replica->broker) : std::string();
+  };
+  for (const auto& where : replicas_.take_exposed()) exposed_.insert(where);
+  std::erase_if(exposed_, [&](const auto& where) { return critical_rack(where).empty(); });
+  if (!exposed_.empty()) {
+    reporter_.conditions().raise(condition_kind("partitions-in-one-rack"),
+                                 "reports " + counted(exposed_.size(), "partition") +
+                                     " that one rack could take down, such as " +
+                                     name_of(catalog_, *exposed_.begin()) + " in rack " +
+                                     critical_rack(*exposed_.begin()));
+  }
+  const std::string rack = critical_rack(kCatalogPartition);
   if (rack.empty()) return;
   const bool is_automatic =
       view.may_rearrange && !view.is_held(*catalog_.partition(kCatalogPartition));

@@ -52,6 +52,7 @@ class RepairSupervisor {
   ReplicaSupervisor& replicas_;
   const LoadSurvey& survey_;
   std::set<wire::TopicPartition> stranded_;
+  std::set<wire::TopicPartition> exposed_;
   std::map<BrokerId, StoreId> reported_;
   Time next_resume_check_;
 };

@@ -176,6 +176,7 @@ Uid ReplicaSupervisor::move_replicas() {
     reasons[where] = std::move(repair);
   };
   seen.on_no_majority = [this](const auto& where) { without_majority_.push_back(where); };
+  seen.on_exposed = [this](const auto& where) { exposed_.push_back(where); };
   for (const auto& move : plan_next_moves(catalog_, seen, config_.restore_concurrency, cursor_)) {
     const bool is_new = writer_.propose_once(
         "move " + move.where.topic.text() + " " + std::to_string(move.where.partition), move);

@@ -50,6 +50,8 @@ class ReplicaSupervisor {
   std::vector<wire::TopicPartition> take_without_majority() {
     return std::exchange(without_majority_, {});
   }
+  /// Likewise, those with a replica in a critical rack.
+  std::vector<wire::TopicPartition> take_exposed() { return std::exchange(exposed_, {}); }
 
  private:
   void watch_disks();
@@ -84,6 +86,7 @@ class ReplicaSupervisor {
   std::map<BrokerId, Time> outlier_since_;  ///< of its disk
   std::set<BrokerId> evacuations_;          ///< reported, and the disk has not recovered since
   std::vector<wire::TopicPartition> without_majority_;
+  std::vector<wire::TopicPartition> exposed_;
 };
 
 }  // namespace strandlog::broker

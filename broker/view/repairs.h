@@ -21,6 +21,7 @@ namespace repairs {
 constexpr std::string_view kEvacuation = "evacuation";
 constexpr std::string_view kCatalogVoters = "catalog-voters";
 constexpr std::string_view kCatalogRacks = "catalog-racks";
+constexpr std::string_view kRacks = "racks";
 constexpr std::string_view kGrowth = "growth";
 constexpr std::string_view kGroupsReplicas = "groups-replicas";
 constexpr std::string_view kTwoReplicas = "two-replicas";

@@ -46,8 +46,8 @@ HealthFacts facts_of(const HealthFindings& findings, HealthScope scope) {
       for (const auto& [name, cause, runbook] : status->conditions) {
         // A limit makes no stop less safe, and raising it may take a restart.
         if (is_narrow && runbook.ends_with("#a-limit-is-reached")) continue;
-        // Nor does the placement of the catalog, or a late expiry.
-        if (is_narrow && (name == "catalog-in-one-rack" || name == "append-time-ahead")) continue;
+        // Nor does the placement in racks, or a late expiry.
+        if (is_narrow && (name.ends_with("-in-one-rack") || name == "append-time-ahead")) continue;
         // Nor does a disagreement about retention, which a rolling restart may be about to end.
         if (is_narrow && (name == "retention-differs" || name == "retention-unknown")) continue;
         // Neither do an application's failing jobs, or another cluster.

@@ -32,6 +32,40 @@ TEST(CatalogVoters, StayInOneRackWithoutTheBalancerAndHealthSaysSo) {
   run.expect(run.health_says("no majority without rack a: move a voter"), "health is silent");
 }
 
+size_t racks_of(Unattended& run, uint32_t partition) {
+  std::set<size_t> racks;
+  for (const size_t holder : run.holders("t", partition)) racks.insert((holder - 1) / 2);
+  return racks.size();
+}
+
+TEST(Racks, AreUsedAgainWhenAZoneReturnsAlthoughTheBalancerIsOff) {
+  Unattended run({.brokers = 6, .racks = "aabbcc", .configure = [](auto& config) {
+                    config.balance.is_enabled = false;
+                  }});
+  run.create("t", 2, 3);
+  for (const size_t number : {5, 6}) run.broker(number).kill();
+  run.expect_soon([&] { return racks_of(run, 0) == 2 && racks_of(run, 1) == 2; }, "no rebuild");
+  for (const size_t number : {5, 6}) run.start(number);
+  run.expect_soon([&] { return racks_of(run, 0) == 3 && racks_of(run, 1) == 3; },
+                  "a repair has weakened a placement for good");
+  run.expect_no_loss();
+}
+
+TEST(Racks, ThatAnOperatorHasChosenStayAndHealthNamesThem) {
+  Unattended run({.brokers = 6, .racks = "aabbcc", .configure = [](auto& config) {
+                    config.balance.is_enabled = false;
+                    config.balance.hold_ms = 1000;
+                  }});
+  run.create("t", 1, 3);
+  const Brokers before = run.holders("t");
+  const auto from = static_cast<int32_t>(before.back());
+  ASSERT_TRUE(
+      run.cluster.admin().move_replica("t", 0, from, before.front() == 1 ? 2 : 1, false).ok());
+  run.expect_soon([&] { return racks_of(run, 0) == 2; }, "the replica does not move");
+  run.expect_always([&] { return racks_of(run, 0) == 2; }, "a repair has undone a manual move");
+  run.expect(run.health_says("such as t/0 in rack a"), "health is silent");
+}
+
 TEST(CatalogVoters, TwoRacksAreNoFault) {
   Unattended run({.brokers = 6, .racks = "aaabbb"});
   run.cluster.expect_healthy();
