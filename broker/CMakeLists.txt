@@ -109,6 +109,7 @@ strandlog_library(broker
     controller/access_changes.cc
     controller/balancer.cc
     controller/broker_registry.cc
+    controller/catalog_log_builder.cc
     controller/catalog_losses.cc
     controller/catalog_operations.cc
     controller/catalog_requests.cc

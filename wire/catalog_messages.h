@@ -260,6 +260,7 @@ struct TableHead {
   uint64_t broker_count = 0;
   std::vector<Removal> removals = {};
   std::optional<Lifetimes> lifetimes = {};
+  Term term = {};  ///< of the last entry applied; 0: not known
   bool operator==(const TableHead&) const = default;
 };
 struct BrokerRow {

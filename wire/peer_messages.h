@@ -135,6 +135,15 @@ struct CatalogReport {
   Index configuration;  ///< the newest in the sender's replica; 0: the first one, or no replica
   bool has_leader = false;
   Index applied = {};  ///< 0 from version 0.5.0
+  /// Of entry `applied`, if a forced recovery can continue from the sender's tables; otherwise 0.
+  Term applied_term = {};
+  Term log_term = {};  ///< the end of the sender's replica, if that votes
+  Index log_last = {};
+
+  LogEnd tables_end() const {
+    return applied_term == Term{} ? LogEnd{} : LogEnd{applied_term, applied};
+  }
+  LogEnd log_end() const { return {log_term, log_last}; }
   bool operator==(const CatalogReport&) const = default;
 };
 

@@ -63,6 +63,8 @@ struct CatalogPartition {
 
   /// Every copy there is: `replicas`, and one on its way that may vote already.
   std::vector<wire::CatalogReplica> copies_made() const;
+  /// `replicas`, and also the voters after the move if its learner may be one already.
+  std::vector<std::vector<wire::CatalogReplica>> possible_voters() const;
 
   /// A voter or the one on its way; nullptr for others.
   const wire::CatalogReplica* find(Uid uid) const;
@@ -143,6 +145,7 @@ struct CatalogState {
   uint64_t subscription_base = 0;
   RepairState repairs = {};
   std::optional<wire::Lifetimes> lifetimes = {};
+  Term term = {};
 };
 
 /// What commands may have changed: the rest of a kept copy still stands, founding and counters
@@ -177,7 +180,10 @@ class Catalog {
   bool continues_with(const EntryHeader& entry) const {
     return chain_ == 0 || entry.chain == chain_after(chain_, entry);
   }
-  void note_chain(uint64_t chain) { chain_ = chain; }
+  void note_entry(const EntryHeader& applied) {
+    chain_ = applied.chain;
+    term_ = applied.term;
+  }
 
   Index applied() const { return applied_; }
   /// Like applied(), but it stands still at commands whose effects changes() lists as topics and
@@ -194,6 +200,7 @@ class Catalog {
   /// The removal of this ID whose data directory may rejoin; otherwise null.
   const wire::catalog::Removal* invitation_of(BrokerId broker) const;
   uint64_t chain() const { return chain_; }  ///< of the entry applied last; 0: not known
+  Term term() const { return term_; }        ///< likewise
   const std::optional<wire::FoundingDocument>& founding() const { return founding_; }
   const std::map<BrokerId, CatalogBroker>& brokers() const { return brokers_; }
   const std::map<TopicId, CatalogTopic>& topics() const { return topics_; }
@@ -345,6 +352,7 @@ class Catalog {
   uint64_t next_epoch_base_ = 0;
   uint64_t subscription_base_ = 0;
   uint64_t chain_ = 0;
+  Term term_;
   uint32_t feature_level_ = kFirstFeatureLevel;
   bool is_balancing_paused_ = false;
   RepairState repairs_;

@@ -14,6 +14,13 @@ bool names_config(const wire::catalog::AlterTopic& command, const std::string& c
 
 }  // namespace
 
+std::vector<std::vector<wire::CatalogReplica>> CatalogPartition::possible_voters() const {
+  std::vector<wire::CatalogReplica> after = copies_made();
+  if (after.size() == replicas.size()) return {replicas};
+  std::erase_if(after, [this](const auto& one) { return one.uid == move->from; });
+  return {replicas, after};
+}
+
 // Markers of earlier releases were applied below the feature level, so they keep their meaning.
 void Catalog::lose(Index index, wire::ArchiveUse archive) {
   shared_version_ = serving_version_ = index;

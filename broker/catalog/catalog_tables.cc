@@ -179,6 +179,7 @@ class Reader {
     state_.removed = {head->removed.begin(), head->removed.end()};
     state_.written_off = {head->written_off.begin(), head->written_off.end()};
     state_.chain = head->chain;
+    state_.term = head->term;
     state_.feature_level = head->feature_level;
     state_.is_balancing_paused = head->is_balancing_paused;
     state_.next_uid = head->next_uid;
@@ -358,7 +359,8 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
                                catalog.repairs().is_paused,
                                catalog.repairs().broker_count,
                                std::move(removals),
-                               catalog.lifetimes()});
+                               catalog.lifetimes(),
+                               catalog.term()});
   for (BrokerId id : changes.brokers) {
     auto broker = catalog.brokers().find(id);
     if (broker != catalog.brokers().end()) {

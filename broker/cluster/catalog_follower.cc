@@ -84,7 +84,7 @@ Result<void> CatalogFollower::apply(const EntryView& entry) {
     apply_and_tell(catalog_, self_, reporter_, index, command, is_replay);
     observer_.on_command(command);
   }
-  catalog_.note_chain(entry.header.chain);
+  catalog_.note_entry(entry.header);
   return {};
 }
 
@@ -98,7 +98,7 @@ std::optional<wire::SnapshotPart> CatalogFollower::snapshot_part(const EntryView
 Result<void> CatalogFollower::restore(const std::vector<std::string>& rows,
                                       const EntryHeader& last) {
   ASSIGN(catalog_, tables_.restore(rows, last.index));
-  catalog_.note_chain(last.chain);
+  catalog_.note_entry(last);
   ++replacements_;
   mark<"broker: the catalog is taken from a snapshot">();
   LOG(kInfo, "loaded the catalog from a snapshot", kv("index", last.index));

@@ -10,6 +10,8 @@
 #include <set>
 
 #include "base/log.h"
+#include "base/version.h"
+#include "broker/controller/catalog_log_builder.h"
 #include "broker/replication/raft_wire.h"
 
 namespace strandlog::broker {
@@ -37,7 +39,8 @@ std::string copies_text(const Copies& replicas) {
 // Each half needs a majority: while members change there are two. kConflict unless one of them can
 // have none any more and all that is left is here: what is committed may be with any one of those.
 Result<Losses> losses_of(const PeerHealth& health, const std::string& name,
-                         const std::vector<Copies>& halves, const IsGone& is_gone) {
+                         const std::vector<Copies>& halves, const IsGone& is_gone,
+                         bool needs_survivor) {
   Losses losses;
   Copies silent;
   for (const auto& replica : all_of(halves)) {
@@ -63,7 +66,7 @@ Result<Losses> losses_of(const PeerHealth& health, const std::string& name,
     return Error{Code::kConflict,
                  name + " has a majority of its replicas: forced recovery is not needed"};
   }
-  if (losses.left.empty()) {
+  if (needs_survivor && losses.left.empty()) {
     return Error{Code::kConflict, "every disk with a replica of " + name + " is lost"};
   }
   return losses;
@@ -73,6 +76,15 @@ Result<Losses> losses_of(const PeerHealth& health, const std::string& name,
 // for the others' brokers now. Of several the one with the newest configuration knows who they are:
 // the answer says how new it is.
 void CatalogRecovery::write_off_catalog(const ReplyTo& to, bool dry_run, wire::ArchiveUse archive) {
+  const BrokerId newest = broker_with_newest_tables();
+  if (newest == self_.address.broker) {
+    const Result<void> done = continue_from_tables(dry_run, archive);
+    if (!done.ok()) return to.fail(done.error().code, done.error().text);
+    return to.answer(wire::DoneAnswer{0, catalog_.applied()});
+  }
+  if (newest != BrokerId{}) {
+    return to.fail(Code::kStale, name_of(newest) + " has a newer catalog: try another broker");
+  }
   const Replica* replica = follower_.own();
   if (!replica || !replica->group) {
     return to.fail(Code::kStale, "this broker has no replica of the catalog: try another broker");
@@ -99,6 +111,80 @@ void CatalogRecovery::write_off_catalog(const ReplyTo& to, bool dry_run, wire::A
   to.answer(wire::DoneAnswer{0, replica->group->membership().index});
 }
 
+wire::CatalogReport CatalogRecovery::report(bool has_leader) const {
+  const Replica* own = follower_.own();
+  const bool is_in_service = own != nullptr && own->group;
+  wire::CatalogReport report{is_in_service ? own->group->membership().index : Index{}, has_leader,
+                             catalog_.applied()};
+  if (has_leader) return report;
+  // Below that level, brokers of 0.5.0 may be there, which do not report the ends of their logs.
+  if (catalog_.feature_level() >= kLevelSalvage && !catalog_.is_barred(self_.address.store) &&
+      !follower_.is_stopped())
+    report.applied_term = catalog_.term();
+  if (is_in_service && own->group->membership().is_voter(own->spec.uid)) {
+    report.log_term = own->stored->end().term;
+    report.log_last = own->stored->last;
+  }
+  return report;
+}
+
+// Tables have only committed entries, so a log that ends before them lacks some of those.
+BrokerId CatalogRecovery::broker_with_newest_tables() const {
+  std::map<BrokerId, wire::CatalogReport> all;
+  for (const auto& [broker, one] : reports_) {
+    if (turn_.now < one.heard.plus_ms(kReportLastsMs)) all[broker] = one.catalog;
+  }
+  all[self_.address.broker] = report(false);
+  LogEnd newest;
+  for (const auto& [broker, one] : all) newest = std::max(newest, one.log_end());
+  BrokerId found;
+  for (const auto& [broker, one] : all) {
+    if (one.tables_end() <= newest) continue;
+    newest = one.tables_end();
+    found = broker;
+  }
+  return found;
+}
+
+Result<void> CatalogRecovery::continue_from_tables(bool dry_run, wire::ArchiveUse archive) {
+  if (!is_built_open_) return {};
+  const CatalogPartition& own = *catalog_.partition(kCatalogPartition);
+  ASSIGN(const Losses losses, losses_of(
+                                  health_, "the catalog", own.possible_voters(),
+                                  [this](const auto& voter) {
+                                    return claims_.has_another_store(voter) ||
+                                           catalog_.is_lost(voter);
+                                  },
+                                  false));
+  TRY(check_other_brokers(from_wire({own.replicas, {}, {}}, own.configuration), true));
+  if (dry_run) return {};
+  // The lost commands have handed out far fewer IDs, and the loss marker skips twice as many.
+  constexpr uint64_t kMoreIdsThanWereLost = 500'000;
+  Uid uid = catalog_.next_uid().plus(kMoreIdsThanWereLost);
+  while (store_.replicas().contains(uid))
+    uid = uid.plus(1);  // left by a crash in an earlier attempt
+  std::vector<std::string> rows;
+  TopicId next;
+  follower_.read_rows(next, SIZE_MAX, rows);
+  const Result<void> built = build_catalog_log(
+      store_, catalog_, std::move(rows), {uid, self_.address.broker, self_.address.store}, archive);
+  if (!built.ok()) return Error{Code::kConflict, built.error().text + ": retry"};
+  reporter_.tell(events::kCatalogForced,
+                 {kv("brokers", copies_text(losses.lost.empty() ? losses.left : losses.lost))});
+  written_off_ = losses.lost;
+  built_ = uid;
+  is_built_open_ = false;
+  return {};
+}
+
+void CatalogRecovery::tick() {
+  if (is_built_open_) return;
+  const store::ReplicaState& log = store_.replicas().at(built_);
+  if (log.durable < log.last && !log.fault) return;
+  is_built_open_ = true;
+  replicas_.open(built_, true);
+}
+
 void CatalogRecovery::observe(const wire::PeerMessage& message) {
   if (catalog_.is_barred(message.store)) return;
   if (reports_.size() >= Peers::kMostPeers) reports_.clear();
@@ -107,7 +193,8 @@ void CatalogRecovery::observe(const wire::PeerMessage& message) {
 
 // The local replica may be one that the group replaced while this broker was away. Any broker may
 // hold its successor, so each of them must have spoken.
-Result<void> CatalogRecovery::check_other_brokers(const raft::Membership& own) const {
+Result<void> CatalogRecovery::check_other_brokers(const raft::Membership& own,
+                                                  bool is_newest) const {
   std::set<BrokerId> heard = {self_.address.broker};
   for (const auto& [broker, report] : reports_) {
     if (turn_.now >= report.heard.plus_ms(kReportLastsMs)) continue;
@@ -117,7 +204,7 @@ Result<void> CatalogRecovery::check_other_brokers(const raft::Membership& own) c
                    name_of(broker) +
                        " can reach a controller: forced recovery of the catalog is not needed"};
     }
-    if (report.catalog.configuration > own.index) {
+    if (!is_newest && report.catalog.configuration > own.index) {
       return Error{Code::kStale,
                    name_of(broker) + " has a newer replica of the catalog: try another broker"};
     }
@@ -146,6 +233,10 @@ Result<void> CatalogRecovery::check_other_brokers(const raft::Membership& own) c
 
 // Whom the catalog's own group went on without must be known to all before they can come back.
 void CatalogRecovery::tell_what_is_written_off(CatalogWriter& writer) {
+  // While the catalog lists an older survivor, that one would hold a forced election of its own.
+  if (writer.replica().spec.uid == built_ &&
+      catalog_.partition(kCatalogPartition)->find(built_) == nullptr)
+    return;
   std::erase_if(written_off_, [this](const auto& replica) {
     bool is_gone = claims_.has_another_store(replica) || catalog_.is_lost(replica);
     return !is_gone || catalog_.written_off().contains(replica.store);

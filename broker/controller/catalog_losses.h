@@ -27,17 +27,20 @@ struct Losses {
   bool has_majority = false;  ///< only truncated logs prevent an election
 };
 
-/// Splits the voters of partition `name`. kConflict if forced recovery is not needed or not safe.
+/// Splits the voters of partition `name`. kConflict if forced recovery is not needed or not safe,
+/// or if `needs_survivor` and no replica is left.
 Result<Losses> losses_of(const PeerHealth& health, const std::string& name,
-                         const std::vector<Copies>& halves, const IsGone& is_gone);
+                         const std::vector<Copies>& halves, const IsGone& is_gone,
+                         bool needs_survivor = true);
 
-/// Forced recovery of the catalog itself. No controller exists then, so each broker with a replica
-/// decides alone, from what the other brokers report.
+/// Forced recovery of the catalog itself. No controller exists then, so each broker decides alone,
+/// from what the others report. It continues from the newest replica, or from newer tables.
 class CatalogRecovery {
  public:
   CatalogRecovery(const Self& self, const Turn& turn, Replicas& replicas, const Catalog& catalog,
                   const PeerHealth& health, EventReporter& reporter,
-                  const CatalogFollower& follower, const StoreClaims& claims, const Peers& peers)
+                  const CatalogFollower& follower, const StoreClaims& claims, const Peers& peers,
+                  store::Store& store)
       : self_(self),
         turn_(turn),
         replicas_(replicas),
@@ -46,8 +49,11 @@ class CatalogRecovery {
         reporter_(reporter),
         follower_(follower),
         claims_(claims),
-        peers_(peers) {}
+        peers_(peers),
+        store_(store) {}
 
+  wire::CatalogReport report(bool has_leader) const;
+  void tick();
   /// Takes a message from any broker of this cluster, including one that the catalog does not know.
   void observe(const wire::PeerMessage& message);
   /// Makes the local replica continue without the voters whose disks were replaced. Fails with
@@ -62,7 +68,11 @@ class CatalogRecovery {
     wire::CatalogReport catalog;
     Time heard;
   };
-  Result<void> check_other_brokers(const raft::Membership& own) const;
+  /// With `is_newest`, no configuration that another broker has can be a reason to refuse.
+  Result<void> check_other_brokers(const raft::Membership& own, bool is_newest = false) const;
+  /// The broker whose tables are newer than every voter's log; 0 if there is none.
+  BrokerId broker_with_newest_tables() const;
+  Result<void> continue_from_tables(bool dry_run, wire::ArchiveUse archive);
 
   const Self& self_;
   const Turn& turn_;
@@ -73,8 +83,11 @@ class CatalogRecovery {
   const CatalogFollower& follower_;
   const StoreClaims& claims_;
   const Peers& peers_;
+  store::Store& store_;
   std::map<BrokerId, Report> reports_;
   Copies written_off_;
+  Uid built_;  ///< the replica that this process has made from its tables
+  bool is_built_open_ = true;
 };
 
 }  // namespace strandlog::broker

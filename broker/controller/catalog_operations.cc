@@ -301,18 +301,14 @@ OperatorRequests::Planned OperatorRequests::plan_for(const wire::WriteOffRequest
   const CatalogPartition* partition = catalog_.partition(request.where);
   if (!partition) return Error{Code::kNotFound, "partition " + name + " does not exist"};
   if (!partition->created) return Error{Code::kConflict, name + " is still being created: retry"};
-  std::vector<Copies> halves = {partition->replicas};
-  if (partition->copies_made().size() > partition->replicas.size()) {
-    halves.push_back(partition->copies_made());  // the learner may be a voter already
-    std::erase_if(halves[1], [&](const auto& one) { return one.uid == partition->move->from; });
-  }
   // A restart can return a faulty replica to service, so those must not be able to elect a leader.
   const auto faulty = std::ranges::count_if(
       partition->replicas, [this](const auto& replica) { return health_.is_faulty(replica); });
   const bool may_salvage =
       catalog_.feature_level() >= kLevelSalvage &&
       (partition->replicas.size() == 1 || 2 * faulty <= std::ssize(partition->replicas));
-  ASSIGN(const Losses losses, losses_of(health_, name, halves, [&](const auto& replica) {
+  ASSIGN(const Losses losses,
+         losses_of(health_, name, partition->possible_voters(), [&](const auto& replica) {
            return catalog_.is_lost(replica) || (may_salvage && health_.is_faulty(replica));
          }));
   if (losses.has_majority)

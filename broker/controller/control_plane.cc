@@ -27,7 +27,7 @@ ControlPlane::ControlPlane(const ShardContext& context)
       survivors_(broker_state_, replicas_, catalog_, context.health, context.reporter),
       claims_(turn_, catalog_),
       recovery_(self_, turn_, replicas_, catalog_, context.health, context.reporter, follower_,
-                claims_, context.peers) {}
+                claims_, context.peers, store_) {}
 
 void ControlPlane::join_if_founded(Founding& founding) {
   if (!founding.take_founded()) return;
@@ -73,6 +73,7 @@ void ControlPlane::tick() {
   if (!follower_.begun()) return;
   if (std::exchange(needs_reconcile_, false)) lifecycle_.reconcile();
   lifecycle_.tick();
+  recovery_.tick();
   if (!follower_.leads()) lost_leadership();  // a closed replica sends no event
   if (controller_) controller_->confirmed_reads().expire();
   if (controller_) controller_->shorten_log();
@@ -151,12 +152,6 @@ void ControlPlane::on_read(const store::ReadDone& event) {
 
 void ControlPlane::on_read_index(const raft::ReadReady& ready) {
   if (controller_) controller_->confirmed_reads().on_read_index(ready);
-}
-
-wire::CatalogReport ControlPlane::report() const {
-  const Replica* own = follower_.own();
-  return {own && own->group ? own->group->membership().index : Index{}, leader() != nullptr,
-          catalog_.applied()};
 }
 
 void ControlPlane::on_registration(const wire::RegisterReport& report, Time said_after) {

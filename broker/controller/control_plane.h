@@ -49,7 +49,7 @@ class ControlPlane : private CatalogFollower::Observer {
 
   // ---- other brokers
   /// What to tell them; see CatalogRecovery.
-  wire::CatalogReport report() const;
+  wire::CatalogReport report() const { return recovery_.report(leader() != nullptr); }
   void observe(const wire::PeerMessage& message) { recovery_.observe(message); }
   /// A peer may have applied more of the catalog.
   void on_peer_progress();

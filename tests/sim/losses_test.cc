@@ -215,9 +215,11 @@ std::set<std::string> topics(Story& story) {
 }
 
 // The catalog's third voter was away when topics were made; broker 4, which follows its log, was
-// not.
+// not. At feature level 23, only the voters count.
 Violations the_catalog_lags() {
-  Story story(4);
+  broker::BrokerConfig config = Story::small_files();
+  config.supported_feature_level = kFloorFeatureLevel;
+  Story story(4, config);
   story.send(0, 20);
   story.wait_ms(2'000);
   story.kill(3);

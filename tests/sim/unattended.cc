@@ -111,7 +111,8 @@ void Unattended::force_recovery() {
         for (const auto& one : *stranded) {
           if (one.state == "ready") (void)cluster.admin().write_off(one.topic, one.partition).ok();
         }
-        return stranded->empty();
+        return std::ranges::all_of(*stranded,
+                                   [](const auto& one) { return one.state == "no_copy"; });
       },
       "a forced recovery does not finish");
 }
