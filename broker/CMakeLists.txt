@@ -31,6 +31,7 @@ strandlog_library(broker
     backup/backup_context.cc
     backup/backup_controller.cc
     backup/groups_recovery.cc
+    backup/orphans.cc
     backup/leader_steps.cc
     backup/listing.cc
     backup/log_extension.cc

@@ -4,6 +4,7 @@
 #include "broker/backup/archive_repair.h"
 #include "broker/backup/backup_controller.h"
 #include "broker/backup/leader_steps.h"
+#include "broker/backup/orphans.h"
 #include "broker/backup/recovery_planner.h"
 #include "broker/tiering/remote_scrub.h"
 #include "broker/tiering/tiering.h"
@@ -44,6 +45,12 @@ class BackupService final : public Backups {
     if (step_requests_.size() >= kMaxBackupSteps)
       return to.fail(Code::kBusy, "the leader is busy: retry");
     step_requests_.push_back({to, steps_.serve(std::move(request))});
+  }
+
+  void handle(const ReplyTo& to, wire::WriteMarkersRequest request) override {
+    if (local_requests_.size() >= kMaxBackupRequests)
+      return to.fail(Code::kBusy, "the broker is busy: retry");
+    local_requests_.push_back({to, abort_if_orphaned(context_, std::move(request))});
   }
 
   void on_read(const store::ReadDone& event) override {

@@ -25,6 +25,8 @@ class Backups : public Service {
 
   virtual void handle(const ReplyTo& to, wire::BackupRequest request) = 0;
   virtual void handle(const ReplyTo& to, wire::BackupStepRequest request) = 0;
+  /// An operator's abort of a transaction in some partitions.
+  virtual void handle(const ReplyTo& to, wire::WriteMarkersRequest request) = 0;
 };
 
 }  // namespace strandlog::broker

@@ -439,6 +439,9 @@ void Dispatcher::route(const Call& call, const wire::TransactionRequest& request
 
 void Dispatcher::route(const Call& call, const wire::WriteMarkersRequest& request) {
   if (!request.group.empty()) return coordinators_.groups.handle(call.to, request);
+  // Kafka's own request aborts whatever it names.
+  if (request.serial == 0 && !request.checks_epoch && !request.orphan)
+    return coordinators_.backups->handle(call.to, request);
   partitions_.produce.handle(call.to, request, turn_.now.plus_ms(call.deadline_ms));
 }
 

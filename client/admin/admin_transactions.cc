@@ -68,18 +68,6 @@ Result<void> AdminCore::abort_transaction_in(const TopicPartition& where, int64_
   if (!place.ok()) return place.error();
   if (place->leader.empty())
     return public_error(strandlog::Code::kNoLeader, "the partition has no leader now: retry");
-  // A coordinator that has the transaction could still commit the rest of it.
-  const auto all = list_transactions();
-  if (!all.ok()) return all.error();
-  for (const TransactionDescription& listed : *all) {
-    if (listed.producer_id != producer_id) continue;
-    const auto live = describe_transaction(listed.id);
-    if (!live.ok()) return live.error();
-    if (std::binary_search(live->partitions.begin(), live->partitions.end(), where))
-      return public_error(strandlog::Code::kConflict,
-                          "a coordinator has this transaction in state " + live->state +
-                              ": abort all of it by its transactional ID \"" + live->id + "\"");
-  }
   const wire::WriteMarkersRequest request{.producer = producer_id, .partitions = {place->where}};
   const auto answer = body_of<wire::ProduceAnswer>(
       port_.call(place->leader, request, timeouts_.request_ms), place->leader);

@@ -232,6 +232,9 @@ def test_a_user_who_cannot_see_a_live_transaction_does_not_abort_it():
         same(producer.flush(c.DEADLINE), 0)
         for user in ((), ("--key-file", key)):
             k.on_cluster(*user, "restore", "force", "--yes")
+        producer_id = str(k.json("txn", "describe", "app")["producer_id"])
+        abort = ("txn", "abort", "--topic", "t", "-p", "0", "--producer-id", producer_id)
+        c.require(b"a coordinator has" in k.on_cluster("--key-file", key, *abort, code=6).stderr, "no reason")
         producer.commit_transaction(c.DEADLINE)
         c.wait_for("the record is read", lambda: k.on_cluster("cat", "t").stdout == b"committed\n")
 

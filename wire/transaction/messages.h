@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -114,6 +115,8 @@ struct WriteMarkersRequest {
   /// Only inside a broker, never encoded. An operator's abort spares a transaction of a later
   /// epoch.
   bool checks_epoch = false;
+  /// Likewise. It spares all but the transaction with this first offset, which no coordinator has.
+  std::optional<Offset> orphan = {};
   bool operator==(const WriteMarkersRequest&) const = default;
 };
 
