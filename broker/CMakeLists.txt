@@ -30,8 +30,10 @@ strandlog_library(broker
     backup/archive_sweep.cc
     backup/backup_context.cc
     backup/backup_controller.cc
+    backup/forced_recoveries.cc
     backup/groups_recovery.cc
     backup/orphans.cc
+    backup/partition_recovery.cc
     backup/leader_steps.cc
     backup/listing.cc
     backup/log_extension.cc

@@ -222,6 +222,9 @@ Result<void> Admin::transfer_leader(const std::string& topic, int32_t partition,
 Result<std::vector<StrandedPartition>> Admin::list_stranded() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).list_stranded();
 }
+Result<void> Admin::force_recovery(const RecoverySpec& spec) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).force_recovery(spec);
+}
 Result<void> Admin::write_off(const std::string& topic, int32_t partition) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).write_off(topic, partition);
 }

@@ -14,7 +14,7 @@ strandlog_library(tools
     cli/admin/health.cc
     cli/admin/losses.cc
     cli/admin/offsets.cc
-    cli/admin/orphans.cc
+    cli/admin/recovery_watch.cc
     cli/admin/partition.cc
     cli/admin/profiles.cc
     cli/admin/repairs.cc

@@ -261,6 +261,7 @@ struct TableHead {
   std::vector<Removal> removals = {};
   std::optional<Lifetimes> lifetimes = {};
   Term term = {};  ///< of the last entry applied; 0: not known
+  std::optional<ForcedRecovery> forced = {};
   bool operator==(const TableHead&) const = default;
 };
 struct BrokerRow {

@@ -280,6 +280,8 @@ struct WriteOffRequest {
   TopicPartition where;
   bool dry_run = false;  ///< only says whether it could begin
   ArchiveUse archive = ArchiveUse::kIfReadable;
+  std::optional<ForcedRecovery> forced =
+      {};  ///< for the catalog: what its next controller recovers
   bool operator==(const WriteOffRequest&) const = default;
 };
 

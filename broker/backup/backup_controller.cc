@@ -29,6 +29,7 @@ BackupController::~BackupController() {
 void BackupController::tick() {
   if (!context_.catalog.founding()) return;
   recovery_.tick();
+  forced_.tick();
   if (!check_backup_rows(context_.catalog).ok() || context_.catalog.awaits_recovery()) return;
   schedule_restore();
   report_incomplete_restore();
@@ -181,8 +182,16 @@ Async<> BackupController::change_restore(wire::BackupRequest request) {
 Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
   using enum wire::BackupRequest::Action;
   if (request.action == kFollowRecovery) {
-    AWAIT_ASSIGN(wire::AnswerBody followed, recovery_.follow(request.archive_use));
+    AWAIT_ASSIGN(wire::BackupAnswer progress, recovery_.follow(request.archive_use));
+    forced_.report(progress.recovery);
+    wire::AnswerBody followed = std::move(progress);
     co_return followed;
+  }
+  if (request.action == kForce) {
+    if (!request.forced) co_return Error{Code::kInvalidArgument, "the request names no recovery"};
+    AWAIT_TRY(forced_.start(std::move(*request.forced)));
+    wire::AnswerBody started = wire::BackupAnswer{};
+    co_return started;
   }
   CO_TRY(check_backup_rows(context_.catalog));
   if (context_.catalog.awaits_recovery() && request.action > kList)

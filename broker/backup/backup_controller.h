@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/backup/archive_sweep.h"
+#include "broker/backup/forced_recoveries.h"
 #include "broker/backup/point_writer.h"
 #include "broker/backup/restorer.h"
 #include "broker/backup/state_recovery.h"
@@ -60,6 +61,7 @@ class BackupController {
   std::string incomplete_topic_;
 
   StateRecovery recovery_{context_};
+  ForcedRecoveries forced_{context_, recovery_};
 };
 
 }  // namespace strandlog::broker

@@ -70,4 +70,41 @@ Async<wire::AnswerBody> abort_if_orphaned(BackupContext& context,
   co_return body;
 }
 
+Async<bool> abort_orphans(BackupContext& context, std::map<std::string, size_t>& aborted) {
+  wire::DescribePartitionsRequest describe;
+  for (const auto& [id, topic] : context.catalog.topics()) {
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      if (!is_internal_topic(topic.name) && has_live_leader(context, topic.partitions[number]))
+        describe.items.push_back({id, number});
+    }
+  }
+  auto describing = context.router.ask_leaders<wire::DescribePartitionsAnswer>(std::move(describe),
+                                                                               RouteLimits{});
+  const auto partitions = co_await describing;
+  std::vector<std::pair<wire::TopicPartition, int64_t>> open;
+  for (const auto& one : partitions) {
+    if (one.error) co_return to_error(*one.error);
+    for (const wire::TransactionRange& range : one.open_transactions)
+      open.emplace_back(one.where, range.producer);
+  }
+  if (open.empty()) co_return true;
+  AWAIT_ASSIGN(const ActiveTransactions active, read_active_transactions(context));
+  bool is_done = true;
+  for (const auto& [where, producer] : open) {
+    const wire::TransactionState* owner = owner_of(active, producer, where);
+    is_done &= owner != nullptr && !owner->has_retired_producer();
+    if (owner != nullptr) continue;
+    wire::WriteMarkersRequest request{.producer = producer};
+    request.partitions.push_back(where);
+    auto calling = context.router.call_leader(where, Router::Call{{}, std::move(request)});
+    const Router::Response response = co_await calling;
+    const auto* answer = std::get_if<wire::ProduceAnswer>(&response.answer);
+    const auto& error = answer != nullptr ? answer->items.at(0).error : response.error;
+    if (error && error->code != Code::kConflict) co_return to_error(*error);
+    const CatalogTopic* topic = context.catalog.topic(where.topic);
+    if (!error && topic != nullptr) ++aborted[topic->name];
+  }
+  co_return is_done;
+}
+
 }  // namespace strandlog::broker

@@ -154,6 +154,12 @@ Async<wire::BackupItem> ask_leader(BackupContext& context, wire::BackupStepReque
   co_return std::move(items.front());
 }
 
+bool has_live_leader(const BackupContext& context, const CatalogPartition& partition) {
+  const wire::LeaderNotice* notice = context.locator.serving_leader_of(partition.group);
+  const wire::CatalogReplica* leader = notice != nullptr ? partition.find(notice->leader) : nullptr;
+  return leader != nullptr && !context.catalog.is_lost(*leader);
+}
+
 Async<wire::GroupsPage> read_all_groups(BackupContext& context, wire::TopicPartition where,
                                         wire::GroupsPage::Part part,
                                         std::optional<GroupsReplica> replica) {

@@ -36,6 +36,9 @@ Async<std::map<wire::TopicPartition, LogFacts>> survey_brokers(
     BackupContext& context, const Catalog& catalog,
     std::map<wire::TopicPartition, wire::SurveyQuestion> questions);
 
+/// The last known leader may be on a lost disk.
+bool has_live_leader(const BackupContext& context, const CatalogPartition& partition);
+
 /// A replica of __groups that need not lead.
 struct GroupsReplica {
   BrokerId broker;

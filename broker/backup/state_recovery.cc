@@ -23,13 +23,6 @@ bool is_refusal(const wire::RequestBody& command, const Error& error, int64_t wa
          (change != nullptr && change->partitions != 0 && waited_ms > kAwaitPartitionsMs);
 }
 
-// The last known leader may be on a lost disk.
-bool has_live_leader(const BackupContext& context, const CatalogPartition& partition) {
-  const wire::LeaderNotice* notice = context.locator.serving_leader_of(partition.group);
-  const wire::CatalogReplica* leader = notice != nullptr ? partition.find(notice->leader) : nullptr;
-  return leader != nullptr && !context.catalog.is_lost(*leader);
-}
-
 }  // namespace
 
 bool StateRecovery::is_internal(const wire::TopicPartition& where) const {

@@ -14,6 +14,7 @@ class StateRecovery {
   void tick();
   /// Clients wait for an internal log, and a restore point would take its outdated state.
   bool holds_internal_log() const { return !pending_internal_logs().empty(); }
+  bool has_work() const;
   /// BackupRequest::Action::kFollowRecovery.
   Async<wire::BackupAnswer> follow(wire::ArchiveUse use);
 
@@ -28,7 +29,6 @@ class StateRecovery {
   bool can_settle() const;
   /// The partitions whose retention can be checked now.
   Partitions partitions_to_check() const;
-  bool has_work() const;
   void raise_conditions();
 
   Async<> run();

@@ -70,6 +70,7 @@ Result<Catalog> Catalog::from(CatalogState state) {
   catalog.subscription_base_ = state.subscription_base;
   catalog.chain_ = state.chain;
   catalog.term_ = state.term;
+  catalog.forced_ = std::move(state.forced);
   catalog.feature_level_ = state.feature_level;
   catalog.is_balancing_paused_ = state.is_balancing_paused;
   catalog.repairs_ = std::move(state.repairs);

@@ -146,6 +146,7 @@ struct CatalogState {
   RepairState repairs = {};
   std::optional<wire::Lifetimes> lifetimes = {};
   Term term = {};
+  std::optional<wire::ForcedRecovery> forced = {};
 };
 
 /// What commands may have changed: the rest of a kept copy still stands, founding and counters
@@ -174,7 +175,8 @@ class Catalog {
   void skip(Index index) { applied_ = shared_version_ = serving_version_ = index; }
   /// Moves past a loss marker: commands that were committed may be missing here. Numbers that those
   /// may have handed out are not handed out again.
-  void lose(Index index, wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
+  void lose(Index index, wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable,
+            std::optional<wire::ForcedRecovery> forced = {});
   /// Whether this entry comes next in the log that all before it came from: one that was written
   /// off and one that went on without it may both have an entry there.
   bool continues_with(const EntryHeader& entry) const {
@@ -248,6 +250,9 @@ class Catalog {
   const std::set<wire::TopicPartition>& moving() const { return moving_; }
   /// The logs for which a forced recovery has something left to do.
   const std::set<wire::TopicPartition>& recovering() const { return recovering_; }
+  /// The one that the controller is running. It concerns this cluster's disks, so neither a restore
+  /// nor a link carries it.
+  const std::optional<wire::ForcedRecovery>& forced_recovery() const { return forced_; }
   /// It has lost commands, and a restore point may yet bring their effects back.
   bool awaits_recovery() const { return own_.awaits_recovery(); }
   /// No subscription of a queue has a higher ID, not even one that a forced recovery has lost.
@@ -353,6 +358,7 @@ class Catalog {
   uint64_t subscription_base_ = 0;
   uint64_t chain_ = 0;
   Term term_;
+  std::optional<wire::ForcedRecovery> forced_;
   uint32_t feature_level_ = kFirstFeatureLevel;
   bool is_balancing_paused_ = false;
   RepairState repairs_;

@@ -22,7 +22,9 @@ std::vector<std::vector<wire::CatalogReplica>> CatalogPartition::possible_voters
 }
 
 // Markers of earlier releases were applied below the feature level, so they keep their meaning.
-void Catalog::lose(Index index, wire::ArchiveUse archive) {
+void Catalog::lose(Index index, wire::ArchiveUse archive,
+                   std::optional<wire::ForcedRecovery> forced) {
+  forced_ = std::move(forced);
   shared_version_ = serving_version_ = index;
   constexpr uint64_t kMany = 1'000'000, kManyCommands = 1'000'000'000;
   applied_ = index;
@@ -74,6 +76,9 @@ void Catalog::release_retention(CatalogTopic& topic, const wire::catalog::AlterT
 }
 
 void Catalog::apply_one(const wire::RestoreState& command) {
+  if (command.forced)
+    forced_ =
+        command.forced->step == wire::ForcedRecovery::Step::kNone ? std::nullopt : command.forced;
   for (const wire::RestoreState::Topic& item : command.topics) {
     const auto found = topics_.find(item.topic);
     if (found == topics_.end()) continue;

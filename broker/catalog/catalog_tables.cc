@@ -180,6 +180,7 @@ class Reader {
     state_.written_off = {head->written_off.begin(), head->written_off.end()};
     state_.chain = head->chain;
     state_.term = head->term;
+    state_.forced = std::move(head->forced);
     state_.feature_level = head->feature_level;
     state_.is_balancing_paused = head->is_balancing_paused;
     state_.next_uid = head->next_uid;
@@ -360,7 +361,8 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
                                catalog.repairs().broker_count,
                                std::move(removals),
                                catalog.lifetimes(),
-                               catalog.term()});
+                               catalog.term(),
+                               catalog.forced_recovery()});
   for (BrokerId id : changes.brokers) {
     auto broker = catalog.brokers().find(id);
     if (broker != catalog.brokers().end()) {

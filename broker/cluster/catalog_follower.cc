@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mark.h"
 #include "broker/catalog/feature_level.h"
+#include "broker/catalog/loss_marker.h"
 #include "broker/cluster/catalog_news.h"
 #include "broker/common/counters.h"
 #include "wire/codec.h"
@@ -72,7 +73,8 @@ Result<void> CatalogFollower::apply(const EntryView& entry) {
   const bool is_replay = index <= known_at_start_;
   if (is_replay) ++metrics_.counters[counter_name("catalog_entries_replayed")];
   if (entry.header.kind == EntryKind::kLossMarker) {
-    catalog_.lose(index, wire::archive_use_in(strandlog::text_of(entry.body)));
+    catalog_.lose(index, wire::archive_use_in(strandlog::text_of(entry.body)),
+                  forced_recovery_in(entry.body));
   } else if (entry.header.kind != EntryKind::kCatalog) {
     TRY(check_kind_is_known(entry.header));
     catalog_.skip(index);

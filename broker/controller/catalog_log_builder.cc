@@ -8,7 +8,7 @@ namespace strandlog::broker {
 
 Result<void> build_catalog_log(store::Store& store, const Catalog& catalog,
                                std::vector<std::string> rows, const wire::CatalogReplica& self,
-                               wire::ArchiveUse archive) {
+                               std::string_view marker_body) {
   constexpr uint64_t kMoreTermsThanWereLost = 1'000'000;  // as in any forced election
   CHECK(catalog.term() != Term{} && !store.replicas().contains(self.uid));
   uint64_t bytes = 0;
@@ -29,8 +29,8 @@ Result<void> build_catalog_log(store::Store& store, const Catalog& catalog,
     const Bytes body = wire::encode(wire::catalog::Command(std::move(part)));
     store.append(self.uid, {EntryKind::kCatalog, term, 0, 0, body});
   }
-  store.append(self.uid, {EntryKind::kLossMarker, term, offsets_given_up({}), 0,
-                          view_of(wire::loss_marker_body(archive))});
+  store.append(self.uid,
+               {EntryKind::kLossMarker, term, offsets_given_up({}), 0, view_of(marker_body)});
   const Bytes as_voter = wire::encode(wire::Configuration{{self}, {}, {}});
   store.append(self.uid, {EntryKind::kConfiguration, term, 0, 0, as_voter});
   return {};

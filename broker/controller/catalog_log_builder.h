@@ -14,6 +14,6 @@ namespace strandlog::broker {
 /// opens the replica once that is durable. Nothing is written after an error.
 Result<void> build_catalog_log(store::Store& store, const Catalog& catalog,
                                std::vector<std::string> rows, const wire::CatalogReplica& self,
-                               wire::ArchiveUse archive);
+                               std::string_view marker_body);
 
 }  // namespace strandlog::broker

@@ -11,6 +11,7 @@
 
 #include "base/log.h"
 #include "base/version.h"
+#include "broker/catalog/loss_marker.h"
 #include "broker/controller/catalog_log_builder.h"
 #include "broker/replication/raft_wire.h"
 
@@ -75,10 +76,13 @@ Result<Losses> losses_of(const PeerHealth& health, const std::string& name,
 // Nobody can commit anything: each replica that is left is told by itself, and judges by who speaks
 // for the others' brokers now. Of several the one with the newest configuration knows who they are:
 // the answer says how new it is.
-void CatalogRecovery::write_off_catalog(const ReplyTo& to, bool dry_run, wire::ArchiveUse archive) {
+void CatalogRecovery::write_off_catalog(const ReplyTo& to, const wire::WriteOffRequest& request) {
+  const bool dry_run = request.dry_run;
+  const std::string marker_body = catalog_marker_body(
+      request.archive, catalog_.feature_level() >= kLevelSalvage ? request.forced : std::nullopt);
   const BrokerId newest = broker_with_newest_tables();
   if (newest == self_.address.broker) {
-    const Result<void> done = continue_from_tables(dry_run, archive);
+    const Result<void> done = continue_from_tables(dry_run, marker_body);
     if (!done.ok()) return to.fail(done.error().code, done.error().text);
     return to.answer(wire::DoneAnswer{0, catalog_.applied()});
   }
@@ -103,9 +107,9 @@ void CatalogRecovery::write_off_catalog(const ReplyTo& to, bool dry_run, wire::A
     reporter_.tell(events::kCatalogForced, {kv("brokers", copies_text(named))});
     written_off_ = losses->lost;
     if (losses->lost.empty()) {
-      replicas_.give_up_missing_entries(replica->spec.uid, losses->left, archive);
+      replicas_.give_up_missing_entries(replica->spec.uid, losses->left, marker_body);
     } else {
-      replicas_.go_on_with(replica->spec.uid, losses->left, archive);
+      replicas_.go_on_with(replica->spec.uid, losses->left, marker_body);
     }
   }
   to.answer(wire::DoneAnswer{0, replica->group->membership().index});
@@ -146,7 +150,7 @@ BrokerId CatalogRecovery::broker_with_newest_tables() const {
   return found;
 }
 
-Result<void> CatalogRecovery::continue_from_tables(bool dry_run, wire::ArchiveUse archive) {
+Result<void> CatalogRecovery::continue_from_tables(bool dry_run, std::string_view marker_body) {
   if (!is_built_open_) return {};
   const CatalogPartition& own = *catalog_.partition(kCatalogPartition);
   ASSIGN(const Losses losses, losses_of(
@@ -166,8 +170,9 @@ Result<void> CatalogRecovery::continue_from_tables(bool dry_run, wire::ArchiveUs
   std::vector<std::string> rows;
   TopicId next;
   follower_.read_rows(next, SIZE_MAX, rows);
-  const Result<void> built = build_catalog_log(
-      store_, catalog_, std::move(rows), {uid, self_.address.broker, self_.address.store}, archive);
+  const Result<void> built =
+      build_catalog_log(store_, catalog_, std::move(rows),
+                        {uid, self_.address.broker, self_.address.store}, marker_body);
   if (!built.ok()) return Error{Code::kConflict, built.error().text + ": retry"};
   reporter_.tell(events::kCatalogForced,
                  {kv("brokers", copies_text(losses.lost.empty() ? losses.left : losses.lost))});

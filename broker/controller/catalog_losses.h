@@ -58,8 +58,7 @@ class CatalogRecovery {
   void observe(const wire::PeerMessage& message);
   /// Makes the local replica continue without the voters whose disks were replaced. Fails with
   /// kStale if another broker should do that, and with kConflict if no broker may.
-  void write_off_catalog(const ReplyTo& to, bool dry_run,
-                         wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
+  void write_off_catalog(const ReplyTo& to, const wire::WriteOffRequest& request);
   /// On the new controller: commits which stores were given up, so that they cannot return.
   void tell_what_is_written_off(CatalogWriter& writer);
 
@@ -72,7 +71,7 @@ class CatalogRecovery {
   Result<void> check_other_brokers(const raft::Membership& own, bool is_newest = false) const;
   /// The broker whose tables are newer than every voter's log; 0 if there is none.
   BrokerId broker_with_newest_tables() const;
-  Result<void> continue_from_tables(bool dry_run, wire::ArchiveUse archive);
+  Result<void> continue_from_tables(bool dry_run, std::string_view marker_body);
 
   const Self& self_;
   const Turn& turn_;

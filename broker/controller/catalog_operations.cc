@@ -195,10 +195,11 @@ OperatorRequests::Planned OperatorRequests::plan_for(
   if (to == catalog_.brokers().end()) {
     return Error{Code::kNotFound, "the cluster has no " + name_of(request.to)};
   }
-  // If every replica is lost, a new one on the same broker can take the archive's records.
+  // If every replica is lost or faulty, a new one on the same broker can take the archive's
+  // records.
   const bool starts_over = request.to == request.from &&
                            std::ranges::all_of(partition->replicas, [this](const auto& one) {
-                             return catalog_.is_lost(one);
+                             return catalog_.is_lost(one) || health_.is_faulty(one);
                            });
   if (partition->on(request.to) && !starts_over) {
     return Error{Code::kConflict, name + " already has a replica on " + name_of(request.to)};

@@ -189,7 +189,7 @@ bool ControlPlane::lets_resume(BrokerId broker, const StoreId& store) {
 void ControlPlane::force_recovery(const ReplyTo& to, const wire::WriteOffRequest& request,
                                   uint32_t deadline_ms) {
   if (request.where == kCatalogPartition && follower_.begun() && !leader()) {
-    return recovery_.write_off_catalog(to, request.dry_run, request.archive);
+    return recovery_.write_off_catalog(to, request);
   }
   operate(to, request, deadline_ms);
 }

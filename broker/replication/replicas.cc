@@ -250,10 +250,10 @@ bool Replicas::may_begin_forced_election(const Replica& replica) const {
 }
 
 void Replicas::go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left,
-                          wire::ArchiveUse archive) {
+                          std::string marker_body) {
   Replica* replica = find(uid);
   if (!replica || !may_begin_forced_election(*replica)) return;
-  replica->archive_use = archive;
+  replica->marker_body = std::move(marker_body);
   replica->group->go_on_with(as_voters(left));
   host_.touch(uid);
 }
@@ -266,10 +266,10 @@ void Replicas::continue_alone(Uid uid) {
 }
 
 void Replicas::give_up_missing_entries(Uid uid, const std::vector<wire::CatalogReplica>& all,
-                                       wire::ArchiveUse archive) {
+                                       std::string marker_body) {
   Replica* replica = find(uid);
   if (!replica || !may_begin_forced_election(*replica)) return;
-  replica->archive_use = archive;
+  replica->marker_body = std::move(marker_body);
   replica->group->give_up_missing_entries(as_voters(all));
   host_.touch(uid);
 }
@@ -514,9 +514,8 @@ void Replicas::carry_out(Replica& replica, const raft::Output& output, const Rec
   if (output.loss_marker) {
     const bool has_producers = replica.spec.topic_name == wire::kGroupsTopic;
     replica.appended_before_loss_ms = replica.stored->last_append_time_ms;
-    append_own(
-        replica, EntryKind::kLossMarker, *output.loss_marker,
-        view_of(has_producers ? kRetiresProducers : wire::loss_marker_body(replica.archive_use)));
+    append_own(replica, EntryKind::kLossMarker, *output.loss_marker,
+               view_of(has_producers ? kRetiresProducers : std::string_view(replica.marker_body)));
   }
   if (output.configuration) {
     append_own(replica, EntryKind::kConfiguration, output.configuration->index,

@@ -70,7 +70,7 @@ struct Replica {
   Time elected_at;                      ///< when it last became leader
   Index own_loss_marker;                ///< that it appended then; 0 without a forced recovery
   int64_t appended_before_loss_ms = 0;  ///< of the last entry before that marker
-  wire::ArchiveUse archive_use = wire::ArchiveUse::kIfReadable;  ///< for the catalog's next marker
+  std::string marker_body;              ///< of the catalog's next loss marker
   Time gives_way_again;  ///< as a leader that cannot read what somebody needs
   RoundNumber trimmed_in;
   /// Who spoke last without being a member, as far as is known here: it is answered where it spoke.
@@ -203,12 +203,12 @@ class Replicas {
   void read_index(Replica& replica, uint64_t token);
   /// As raft::Group::go_on_with().
   void go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left,
-                  wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
+                  std::string marker_body = {});
   /// As raft::Group::continue_alone().
   void continue_alone(Uid uid);
   /// As raft::Group::give_up_missing_entries().
   void give_up_missing_entries(Uid uid, const std::vector<wire::CatalogReplica>& all,
-                               wire::ArchiveUse archive = wire::ArchiveUse::kIfReadable);
+                               std::string marker_body = {});
   /// The time for the loss marker of a log without any record.
   void set_append_time(int64_t ms) { append_ms_ = ms; }
   /// As raft::Group::set_has_remnants().

@@ -104,7 +104,9 @@ Result<RecoveryProgress> AdminCore::follow_recovery(ArchiveUse archive) {
   const auto answer = body_of<wire::BackupAnswer>(
       port_.ask_any(request, timeouts_.request_ms, timeouts_.request_ms));
   if (!answer.ok()) return answer.error();
-  RecoveryProgress progress{answer->recovery.is_running, {}, split_lines(answer->restore.omitted)};
+  RecoveryProgress progress{answer->recovery.is_running,          {},
+                            split_lines(answer->restore.omitted), answer->recovery.waiting,
+                            answer->recovery.recovered,           answer->recovery.warnings};
   if (answer->error) progress.error = public_error(answer->error->code, answer->error->text);
   return progress;
 }

@@ -66,7 +66,11 @@ class AdminCore {
                                                bool dry_run);
   Result<std::vector<StrandedPartition>> list_stranded();
   Result<void> write_off(const std::string& topic, int32_t partition,
-                         ArchiveUse archive = ArchiveUse::kIfReadable);
+                         ArchiveUse archive = ArchiveUse::kRequired);
+  Result<void> force_recovery(const RecoverySpec& spec);
+  /// One request of force_recovery(). True if the controller has it, and false if the catalog's
+  /// survivors have.
+  Result<bool> request_recovery(const RecoverySpec& spec);
   Result<StatePlan> plan_recovery(ArchiveUse archive);
   Result<RecoveryProgress> follow_recovery(ArchiveUse archive);
   Result<StatePlan> plan_restore(const RestoreSpec& spec);
@@ -138,8 +142,8 @@ class AdminCore {
   void judge_catalog(const wire::MetadataAnswer& metadata, StrandedPartition& stranded);
   bool is_stranded(const wire::MetadataAnswer& metadata, const wire::TopicPartition& where);
   std::map<std::string, std::set<BrokerId>> all_addresses(const wire::MetadataAnswer& metadata);
-  Result<void> write_off_catalog(const wire::MetadataAnswer& metadata, bool dry_run,
-                                 wire::ArchiveUse archive = {});
+  Result<void> write_off_catalog(const wire::MetadataAnswer& metadata,
+                                 const wire::WriteOffRequest& request);
   struct FoundQueue {
     wire::DescribeQueuesAnswer::Queue described;
     uint64_t catalog_index = 0;

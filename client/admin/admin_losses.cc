@@ -59,6 +59,13 @@ StrandedPartition stranded_outline(const Answered& metadata, const std::string& 
   return out;
 }
 
+std::vector<std::string> names_of(const std::vector<TopicPartition>& partitions) {
+  std::set<std::string> names;
+  for (const TopicPartition& one : partitions)
+    names.insert(one.topic + "/" + std::to_string(one.partition));
+  return {names.begin(), names.end()};
+}
+
 void give_up_silent(StrandedPartition& stranded) {
   stranded.state = "ready";
   stranded.lost.insert(stranded.lost.end(), stranded.silent.begin(), stranded.silent.end());
@@ -137,7 +144,7 @@ Result<std::vector<StrandedPartition>> AdminCore::list_stranded() {
 // Metadata shows neither replicas that have lost entries, nor a learner whose disk was lost when
 // the group may have given it a vote.
 bool AdminCore::is_stranded(const Answered& metadata, const wire::TopicPartition& where) {
-  if (where == wire::TopicPartition{}) return write_off_catalog(metadata, true).ok();
+  if (where == wire::TopicPartition{}) return write_off_catalog(metadata, {{}, true}).ok();
   return metadata.catalog_leader != BrokerId{} && operate(wire::WriteOffRequest{where, true}).ok();
 }
 
@@ -152,7 +159,7 @@ std::vector<StrandedPartition> AdminCore::only_the_catalog() {
 // Nobody could tell the catalog that a disk is gone: who has a copy of its log knows who speaks for
 // the others' brokers now.
 void AdminCore::judge_catalog(const Answered& metadata, StrandedPartition& stranded) {
-  stranded.state = write_off_catalog(metadata, true).ok() ? "ready" : "broker_silent";
+  stranded.state = write_off_catalog(metadata, {{}, true}).ok() ? "ready" : "broker_silent";
   if (stranded.state == "ready") give_up_silent(stranded);
 }
 
@@ -179,12 +186,13 @@ std::map<std::string, std::set<BrokerId>> AdminCore::all_addresses(const Answere
 // A copy may be one that the group replaced while its broker was away. So all are asked first: one
 // that objects, or answers at none of its addresses, is enough. Only those with the newest
 // configuration are told.
-Result<void> AdminCore::write_off_catalog(const Answered& metadata, bool dry_run,
-                                          wire::ArchiveUse archive) {
+Result<void> AdminCore::write_off_catalog(const Answered& metadata,
+                                          const wire::WriteOffRequest& request) {
   std::map<std::string, Index> configurations;
   auto ask = [&](const std::string& address, bool only_asks) {
     return body_of<wire::DoneAnswer>(
-        port_.call(address, wire::WriteOffRequest{{}, only_asks, archive}, kPatienceMs), address);
+        port_.call(address, only_asks ? wire::WriteOffRequest{{}, true} : request, kPatienceMs),
+        address);
   };
   std::set<BrokerId> heard;
   std::map<BrokerId, Error> missing;
@@ -209,26 +217,67 @@ Result<void> AdminCore::write_off_catalog(const Answered& metadata, bool dry_run
   Index newest;
   for (const auto& [address, index] : configurations) newest = std::max(newest, index);
   for (const auto& [address, index] : configurations) {
-    if (dry_run || index < newest) continue;
+    if (request.dry_run || index < newest) continue;
     if (auto told = ask(address, false); !told.ok()) return told.error();
   }
   return {};
 }
 
-Result<void> AdminCore::write_off(const std::string& topic, int32_t partition, ArchiveUse archive) {
+Result<bool> AdminCore::request_recovery(const RecoverySpec& spec) {
   const auto brokers = metadata({});
   if (auto allowed = brokers.ok() ? refuse_old_brokers(*brokers) : Result<void>(); !allowed.ok())
-    return allowed;
-  if (topic == kCatalogTopic) {
-    const auto answer = what_is_known();
-    if (answer.ok() && answer->catalog_leader == BrokerId{}) {
-      return write_off_catalog(*answer, false, to_wire(archive));
-    }
-    return operate(wire::WriteOffRequest{{}, false, to_wire(archive)});
+    return allowed.error();
+  const wire::ForcedRecovery forced{
+      wire::ForcedRecovery::Step::kPartitions, to_wire(spec.archive), names_of(spec.partitions),
+      names_of(spec.may_start_empty),
+      static_cast<uint32_t>(std::clamp<int64_t>(spec.patience.count(), 0, UINT32_MAX))};
+  const auto known = what_is_known();
+  if (!known.ok() && known.error().code != Code::kStale) return known.error();
+  if (!known.ok() || known->catalog_leader == BrokerId{}) {
+    const wire::WriteOffRequest request{{}, false, forced.archive, forced};
+    const Result<void> told = known.ok() ? write_off_catalog(*known, request) : operate(request);
+    if (!told.ok()) return told.error();
+    return false;
   }
-  auto place = find_partition(topic, partition);
-  if (!place.ok()) return place.error();
-  return operate(wire::WriteOffRequest{place->where, false, to_wire(archive)});
+  const wire::BackupRequest request{.action = wire::BackupRequest::Action::kForce,
+                                    .forced = forced};
+  const auto answer = body_of<wire::BackupAnswer>(
+      port_.ask_any(request, timeouts_.request_ms, timeouts_.request_ms));
+  if (answer.ok()) return true;
+  if (answer.error().code != Code::kUnsupported) return answer.error();
+  return public_error(strandlog::Code::kUnsupported,
+                      "the controller cannot run a forced recovery: use the `strandlog` command of "
+                      "its version");
+}
+
+// The survivors refuse further requests once their election has begun.
+Result<void> AdminCore::force_recovery(const RecoverySpec& spec) {
+  constexpr int64_t kElectionPollMs = 200;
+  Result<bool> requested = request_recovery(spec);
+  if (!requested.ok()) return requested.error();
+  const Time deadline = port_.now().plus_ms(timeouts_.request_ms);
+  while (!(requested.ok() && *requested) && port_.now() < deadline) {
+    port_.pause(kElectionPollMs);
+    requested = request_recovery(spec);
+    if (!requested.ok() && requested.error().code == Code::kUnsupported) break;
+  }
+  if (!requested.ok()) return requested.error();
+  if (*requested) return {};
+  return public_error(strandlog::Code::kNoLeader, "the catalog has no leader yet: retry");
+}
+
+Result<void> AdminCore::write_off(const std::string& topic, int32_t partition, ArchiveUse archive) {
+  wire::TopicPartition where;
+  if (topic != kCatalogTopic) {
+    const auto place = find_partition(topic, partition);
+    if (!place.ok()) return place.error();
+    where = place->where;
+  }
+  const auto known = what_is_known();
+  if (topic != kCatalogTopic || (known.ok() && known->catalog_leader != BrokerId{})) {
+    if (auto needed = operate(wire::WriteOffRequest{where, true}); !needed.ok()) return needed;
+  }
+  return force_recovery({.partitions = {{topic, partition}}, .archive = archive});
 }
 
 }  // namespace strandlog::client

@@ -198,6 +198,23 @@ def test_a_replica_without_any_trace_is_rebuilt():
         assert "set-aside" not in k.log(3)
 
 
+def test_a_faulty_sole_replica_is_given_up_only_if_it_is_named():
+    with Daemons(3) as k:
+        fill(k)
+        k.on_cluster("topic", "create", "unseen-name", "-p", "1", "-r", "1")
+        k.produce("unseen-name", b"unseen-record\n")
+        broker = k.leader("unseen-name")
+        k.stop(broker)
+        os.remove(os.path.join(k.data(broker), "METADATA"))
+        zero(k, broker, b"unseen-name", b"unseen-record")
+        k.start(broker)
+        c.wait_for("a plan", lambda: b"corrupt" in k.on_cluster("restore", "plan", code=None).stdout)
+        assert k.on_cluster("restore", "force", "--yes", "--wait-timeout=2s", code=None).returncode != 0
+        k.on_cluster("restore", "force", "unseen-name/0", "--yes")
+        k.produce("unseen-name", b"new\n")
+        assert k.on_cluster("cat", "unseen-name", code=7).stdout == b"new\n"
+
+
 def test_a_partition_that_starts_empty_twice_uses_no_offset_again():
     with Daemons(3) as k:
         fill(k)

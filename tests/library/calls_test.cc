@@ -76,6 +76,7 @@ struct Application {
         CALL(admin.transfer_leader("t", 0, 1)),
         CALL(admin.list_stranded()),
         CALL(admin.write_off("t", 0)),
+        CALL(admin.force_recovery()),
         CALL(admin.list_groups()),
         CALL(admin.describe_group("g")),
         CALL(admin.group_lag("g")),

@@ -323,4 +323,22 @@ uint64_t SimCluster::fingerprint() const {
   return hash;
 }
 
+bool SimCluster::force_recovery(const client::RecoverySpec& spec) {
+  const Time deadline = schedule_.now().plus_ms(spec.patience.count());
+  while (!admin().force_recovery(spec).ok()) {
+    if (schedule_.now() >= deadline) return false;
+    run_ms(200);
+  }
+  return await_recovery(spec.archive);
+}
+
+bool SimCluster::await_recovery(client::ArchiveUse archive) {
+  for (const Time deadline = schedule_.now().plus_ms(120'000); schedule_.now() < deadline;
+       run_ms(200)) {
+    const auto progress = admin().follow_recovery(archive);
+    if (progress.ok() && !progress->is_running) return progress->waiting.empty();
+  }
+  return false;
+}
+
 }  // namespace strandlog::sim

@@ -64,6 +64,10 @@ class SimCluster {
   bool wait_for(int64_t most_ms, const std::function<bool()>& condition);
   /// Calls of an administrator, who runs the world until the answer. Never from inside an event.
   client::AdminCore admin();
+  /// Starts the real forced recovery, and watches it. True if it has left nothing waiting.
+  bool force_recovery(const client::RecoverySpec& spec = {});
+  /// The same for one that has been started.
+  bool await_recovery(client::ArchiveUse archive = client::ArchiveUse::kRequired);
   client::Port& port() { return port_; }
 
   // ---- life

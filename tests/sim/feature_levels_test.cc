@@ -176,15 +176,7 @@ TEST(Floor, ACatalogWithoutAMajorityIsRecoveredFirst) {
     story.wait_ms(15'000);
     ASSERT_TRUE(story.says(1, "no controller"));
 
-    client::AdminCore admin = story.cluster.admin();
-    EXPECT_TRUE(story.cluster.wait_for(60'000, [&] {
-      const auto stranded = admin.list_stranded();
-      if (!stranded.ok()) return false;
-      for (const auto& one : *stranded) {
-        if (one.state == "ready") (void)admin.write_off(one.topic, one.partition).ok();
-      }
-      return stranded->empty();
-    }));
+    EXPECT_TRUE(story.cluster.force_recovery());
 
     story.wait_ms(5000);
     EXPECT_TRUE(story.is_at(kSupportedFeatureLevel));

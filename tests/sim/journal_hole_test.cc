@@ -90,15 +90,8 @@ std::map<uint64_t, std::string> records_on(SimBroker& broker) {
 }
 
 void force_what_is_ready(Story& story) {
-  for (int i = 0; i < 60; ++i) {
-    story.wait_ms(500);
-    const auto stranded = story.cluster.admin().list_stranded();
-    if (!stranded.ok()) continue;
-    for (const auto& one : *stranded) {
-      if (one.state == "ready")
-        (void)story.cluster.admin().write_off(one.topic, one.partition).ok();
-    }
-  }
+  story.wait_ms(5000);
+  story.expect(story.cluster.force_recovery(), "I66: the recovery does not finish");
 }
 
 // The holes overlap, reach the journal's end, or leave only a voter that lags.
@@ -238,10 +231,8 @@ std::vector<std::string> a_partition_starts_empty(uint64_t seed) {
     story.cluster.broker(static_cast<size_t>(broker)).wipe();
     story.start(static_cast<size_t>(broker));
     story.wait_ms(10'000);
-    story.expect(admin.move_replica("lone", 0, broker, broker, false).ok(),
-                 "it gets no empty replica");
-    story.expect_soon([&] { return admin.write_off("lone", 0).ok(); }, "it does not start again");
-    story.wait_ms(3000);
+    story.expect(story.cluster.force_recovery({.may_start_empty = {{"lone", 0}}}),
+                 "it does not start again");
   }
   return story.cluster.violations();
 }

@@ -24,15 +24,8 @@ std::vector<client::StrandedPartition> stranded(Story& story) {
   return {nothing};
 }
 
-// As `restore force --yes` does.
 void go_on(Story& story) {
-  for (int i = 0; i < 100 && !stranded(story).empty(); ++i) {
-    for (const auto& one : stranded(story)) {
-      if (one.state == "ready")
-        (void)story.cluster.admin().write_off(one.topic, one.partition).ok();
-    }
-    story.wait_ms(200);
-  }
+  story.expect(story.cluster.force_recovery(), "the recovery does not finish");
   for (const auto& one : stranded(story)) {
     story.expect(false, one.topic + " " + std::to_string(one.partition) + ": " + one.state);
   }

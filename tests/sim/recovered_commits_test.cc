@@ -44,7 +44,7 @@ class LaggingSurvivor : public BackupStory {
     for (const size_t broker : {1U, 2U}) cluster.broker(broker).wipe();
     for (const size_t broker : {1U, 2U, 3U}) start(broker);
     wait_ms(5000);
-    for (int round = 0; round < 200 && !recover_what_is_ready(); ++round) wait_ms(200);
+    expect(cluster.force_recovery(), "the recovery does not finish");
     wait_ms(10'000);
   }
 
@@ -74,21 +74,6 @@ class LaggingSurvivor : public BackupStory {
   ClientProcess& add_process() {
     const auto number = 3000 + static_cast<uint32_t>(processes_.size());
     return processes_.emplace_back(cluster, Dice(number), number);
-  }
-
-  /// One round of `restore force --yes`. Returns whether nothing is left to recover.
-  bool recover_what_is_ready() {
-    const auto stranded = cluster.admin().list_stranded();
-    if (!stranded.ok()) return false;
-    for (const client::StrandedPartition& one : *stranded) {
-      if (one.state != "ready") continue;
-      if (one.topic == "t") {
-        const auto taken = cluster.admin().recover_from_archive("t", one.partition, false);
-        if (!taken.ok() || taken->is_running) continue;
-      }
-      (void)cluster.admin().write_off(one.topic, one.partition).ok();
-    }
-    return stranded->empty();
   }
 
   std::vector<std::string> committed_;

@@ -138,37 +138,11 @@ client::StatePlan StateCluster::plan_recovery() {
   return plan.ok() ? *plan : client::StatePlan{};
 }
 
-// The groups wait for the records, so that all evidence of commits is there.
-bool StateCluster::recover_ready_partitions(client::ArchiveUse use) {
-  const auto stranded = cluster.admin().list_stranded();
-  if (!stranded.ok()) return false;
-  const bool has_records = std::ranges::any_of(
-      *stranded, [](const auto& one) { return !broker::is_internal_topic(one.topic); });
-  for (const client::StrandedPartition& one : *stranded) {
-    if (one.state != "ready" && one.state != "no_copy") continue;
-    if (one.topic == wire::kGroupsTopic && has_records) continue;
-    if (one.state == "no_copy" ||
-        (!broker::is_internal_topic(one.topic) && use == client::ArchiveUse::kRequired)) {
-      const auto taken = cluster.admin().recover_from_archive(one.topic, one.partition, false);
-      if (!taken.ok() || taken->is_running) continue;
-    }
-    (void)cluster.admin().write_off(one.topic, one.partition, use).ok();
-  }
-  if (std::ranges::count(*stranded, broker::kCatalogName, &client::StrandedPartition::topic) > 0)
-    return false;
-  const auto progress = cluster.admin().follow_recovery(use);
-  if (!stranded->empty() || !progress.ok() || progress->is_running) return false;
-  const auto complete = cluster.admin().list_stranded();
-  return complete.ok() && complete->empty();
-}
-
 bool StateCluster::force_recovery(client::ArchiveUse use) {
-  for (int round = 0; round < 200; ++round, cluster.run_ms(200)) {
-    if (!recover_ready_partitions(use)) continue;
-    cluster.run_ms(10'000);  // retention has its chance
-    return true;
-  }
-  return false;
+  if (!cluster.force_recovery({.archive = use})) return false;
+  const auto stranded = cluster.admin().list_stranded();
+  cluster.run_ms(10'000);  // retention has its chance
+  return stranded.ok() && stranded->empty();
 }
 
 client::StatePlan StateCluster::restore(const client::RestoreSpec& spec) {

@@ -50,7 +50,6 @@ class StateCluster {
   StateFacts observe();
 
  private:
-  bool recover_ready_partitions(client::ArchiveUse use);
   void observe_topics(StateFacts& facts);
   void observe_catalog_rows(StateFacts& facts);
   void observe_applications(StateFacts& facts);

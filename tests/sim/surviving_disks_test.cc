@@ -36,7 +36,7 @@ class DiskLossRun {
       if (!run_.broker(number).is_up()) run_.start(number);
     }
     run_.wait_ms(5000);
-    run_.force_recovery();
+    recover();
     for (const auto& [where, end] : surviving) expect_served(where, end);
   }
 
@@ -46,6 +46,25 @@ class DiskLossRun {
   static void configure(broker::BrokerConfig& config) {
     config.replace_after_ms = 600'000;
     config.balance.is_enabled = false;
+  }
+
+  // I69: the command makes one request and dies, and controllers crash at any step.
+  void recover() {
+    run_.allow_forced_recovery();
+    run_.expect_soon([&] { return run_.cluster.admin().request_recovery({}).ok(); },
+                     "it is refused");
+    for (uint64_t crashes = dice_.below(3); crashes > 0; --crashes) {
+      run_.cluster.wait_for(
+          30'000, [&] { return run_.catalog().forced_recovery() && run_.leader("") != 0; });
+      run_.wait_ms(dice_.between(0, 400));
+      if (const size_t controller = run_.leader(""); controller != 0) run_.restart(controller);
+    }
+    if (!run_.cluster.await_recovery())
+      run_.cluster.violated("I69: the recovery does not finish by itself");
+    const auto stranded = run_.cluster.admin().list_stranded();
+    if (!stranded.ok() ||
+        std::ranges::count(*stranded, "ready", &client::StrandedPartition::state) > 0)
+      run_.cluster.violated("I69: the recovery has left a partition that it could recover");
   }
 
   // Most runs lose all voters that are up to date, and so the catalog's majority.

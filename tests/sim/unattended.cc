@@ -104,17 +104,7 @@ void Unattended::cut(size_t one, size_t other) {
 
 void Unattended::force_recovery() {
   was_forced_ = true;
-  expect_soon(
-      [&] {
-        const auto stranded = cluster.admin().list_stranded();
-        if (!stranded.ok()) return false;
-        for (const auto& one : *stranded) {
-          if (one.state == "ready") (void)cluster.admin().write_off(one.topic, one.partition).ok();
-        }
-        return std::ranges::all_of(*stranded,
-                                   [](const auto& one) { return one.state == "no_copy"; });
-      },
-      "a forced recovery does not finish");
+  expect(cluster.force_recovery(), "a forced recovery does not finish");
 }
 
 // --------------------------------------------------------------------------------- who and where

@@ -50,6 +50,8 @@ class Unattended {
   void cut(size_t one, size_t other);
   /// The operator's decision, as `restore force --yes` makes it.
   void force_recovery();
+  /// The test makes that decision by itself.
+  void allow_forced_recovery() { was_forced_ = true; }
 
   // ---- who and where
   /// The newest one of a running broker.

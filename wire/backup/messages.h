@@ -28,6 +28,7 @@ struct BackupRequest {
     kPlanRecovery = 10,    ///< kStale unless this broker has the newest replica of the catalog
     kFollowRecovery = 11,  ///< for the controller; `archive_use` can end its wait for the archive
     kPlanRestore = 12,     ///< as kRestore, but it changes nothing
+    kForce = 13,           ///< for the controller: starts `forced`, which kFollowRecovery watches
   };
   Action action = Action::kDescribe;
   uint64_t number = 0;  ///< kCreate: 0 at first, and then BackupAnswer::wanted
@@ -41,6 +42,7 @@ struct BackupRequest {
   bool skips_jump = false;
   bool restores_offsets = false;  ///< also under a new name
   ArchiveUse archive_use = ArchiveUse::kIfReadable;
+  std::optional<ForcedRecovery> forced = {};
   bool operator==(const BackupRequest&) const = default;
 };
 
@@ -86,6 +88,8 @@ struct BackupAnswer {
     Offset end = {};            ///< of the partition in the archive
     Offset recovered_end = {};  ///< of the replica
     bool is_running = false;
+    // For kFollowRecovery; see client::RecoveryProgress.
+    std::vector<std::string> waiting = {}, recovered = {}, warnings = {};
     bool operator==(const Recovery&) const = default;
   };
   struct Plan {

@@ -1,6 +1,7 @@
 // What restores and forced recoveries leave in the catalog. From feature level 19.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,7 @@ constexpr std::string_view loss_marker_body(ArchiveUse use) {
 }
 constexpr ArchiveUse archive_use_in(std::string_view marker_body) {
   for (const ArchiveUse use : {ArchiveUse::kRequired, ArchiveUse::kIgnored}) {
-    if (marker_body == loss_marker_body(use)) return use;
+    if (marker_body.starts_with(loss_marker_body(use))) return use;
   }
   return ArchiveUse::kIfReadable;
 }
@@ -42,6 +43,23 @@ struct PartitionRecovery {
   int64_t began_ms = 0;  ///< 0 until a controller has seen it
   int64_t ended_ms = 0;  ///< of the last one; an older restore point has nothing to add
   bool operator==(const PartitionRecovery&) const = default;
+};
+
+/// An operator's decision to recover partitions by force, and how far the controller has come.
+struct ForcedRecovery {
+  enum class Step : uint8_t {
+    kNone = 0,
+    kPartitions = 1,    ///< each takes the archive's records, and gives up its lost replicas
+    kTransactions = 2,  ///< orphans are aborted
+    kRestorePoint = 3,  ///< without one, another recovery would use the same offsets again
+  };
+  Step step = Step::kNone;
+  ArchiveUse archive = ArchiveUse::kRequired;  ///< records are taken only with kRequired
+  std::vector<std::string> partitions = {};    ///< such as "orders/0"; empty: all
+  std::vector<std::string> may_start_empty = {};
+  /// The decision lapses for the partitions that make no progress for this long.
+  uint32_t patience_ms = 0;
+  bool operator==(const ForcedRecovery&) const = default;
 };
 
 /// A restore has moved the state of `queue` from another topic into subscription `id`. Dead letters
@@ -70,6 +88,7 @@ struct RestoreState {
   };
   std::vector<Topic> topics = {};
   std::vector<Partition> partitions = {};
+  std::optional<ForcedRecovery> forced = {};  ///< from feature level 24
   bool operator==(const RestoreState&) const = default;
 };
 

@@ -478,19 +478,23 @@ class STRANDLOG_API Admin {
   Result<void> transfer_leader(const std::string& topic, int32_t partition, int32_t to);
   /// Partitions that nobody can lead, and what is left of them.
   Result<std::vector<StrandedPartition>> list_stranded();
+  /// Starts a forced recovery, which the cluster finishes by itself; follow_recovery() watches it.
+  /// It first recovers the catalog if that has lost its majority. kConflict if it may not do so.
+  Result<void> force_recovery(const RecoverySpec& spec = {});
+  /// As force_recovery() for one partition.
   /// Goes on with what is left of such a partition, and gives up records that only the lost disks
   /// had, if any: readers see a gap of kLost, and no offset is given twice. Who has the furthest
-  /// log leads; new replicas come by themselves. Returns when it is decided. kConflict unless a
+  /// log leads; new replicas come by themselves. Returns when it has begun. kConflict unless a
   /// majority of its disks is gone for good, which their brokers prove by running with others.
   Result<void> write_off(const std::string& topic, int32_t partition);
-  /// The same, where that one has ArchiveUse::kIfReadable.
+  /// The same, where that one has ArchiveUse::kRequired.
   Result<void> write_off(const std::string& topic, int32_t partition, ArchiveUse archive);
   /// What write_off() of all partitions in list_stranded() would do with configs, offsets, jobs and
   /// access. It waits up to 10 minutes. kUnsupported below feature level 19, where those come only
   /// from the surviving replicas.
   Result<StatePlan> plan_recovery(ArchiveUse archive = ArchiveUse::kRequired);
-  /// Call it after write_off(), and again while it is running. ArchiveUse::kIgnored ends a wait for
-  /// the archive.
+  /// Call it after starting one, and again while it is running. ArchiveUse::kIgnored ends a wait
+  /// for the archive.
   Result<RecoveryProgress> follow_recovery(ArchiveUse archive = ArchiveUse::kRequired);
   /// Without their offsets, by name.
   Result<std::vector<GroupDescription>> list_groups();

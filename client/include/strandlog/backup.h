@@ -1,11 +1,13 @@
 // The types of Admin's calls about backups.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "strandlog/client.h"
 #include "strandlog/result.h"
 
 namespace strandlog::client {
@@ -103,11 +105,27 @@ struct StatePlan {
   std::vector<Effect> effects = {};
 };
 
-/// What the controller still does after Admin::write_off().
+/// Its defaults are those of `strandlog restore force`.
+struct RecoverySpec {
+  std::vector<TopicPartition> partitions = {};  ///< empty: all that have lost their majority
+  /// Those of them that start again empty, behind a gap, if neither a replica nor the archive has
+  /// their records. That needs feature level 24, and deletes a faulty sole replica.
+  std::vector<TopicPartition> may_start_empty = {};
+  ArchiveUse archive = ArchiveUse::kRequired;  ///< only kRequired also takes its records
+  /// The recovery goes on without the partitions that make no progress for this long.
+  std::chrono::milliseconds patience = std::chrono::seconds(30);
+};
+
+/// What the controller does after Admin::force_recovery() or Admin::write_off().
 struct RecoveryProgress {
   bool is_running = false;
   std::optional<Error> error = {};        ///< the cluster keeps trying
   std::vector<std::string> omitted = {};  ///< what it has gone on without, and why
+  /// The partitions that wait, each with its reason. Once it has ended, it has given up on those.
+  std::vector<std::string> waiting = {};
+  // Only the first result after the end has these, and only from the last controller:
+  std::vector<std::string> recovered = {};  ///< such as "orders/0"
+  std::vector<std::string> warnings = {};
 };
 
 }  // namespace strandlog::client

@@ -3,9 +3,8 @@
 #include <map>
 #include <set>
 
-#include "base/version.h"
-#include "tools/cli/admin/orphans.h"
 #include "tools/cli/admin/partition.h"
+#include "tools/cli/admin/recovery_watch.h"
 #include "tools/cli/backup/recovering.h"
 #include "tools/cli/backup/state_plan.h"
 #include "tools/cli/frame/ask.h"
@@ -193,69 +192,6 @@ Result<Exit> plan(Invocation& invocation) {
   return Exit::kDone;
 }
 
-bool has_no_copy(const client::StrandedPartition& partition) {
-  return partition.state == "no_copy";
-}
-
-bool knows_used_offsets(client::Admin& admin) {
-  const auto cluster = admin.describe_cluster();
-  return cluster.ok() && cluster->feature_level >= kLevelSalvage;
-}
-
-/// Gives the partition an empty replica on one of its brokers. The recovery can follow once that
-/// is made.
-void add_empty_replica(client::Admin& admin, const client::StrandedPartition& partition) {
-  for (const int32_t broker : partition.silent.empty() ? partition.lost : partition.silent) {
-    if (admin.move_replica(partition.topic, partition.partition, broker, broker).ok()) return;
-  }
-}
-
-/// Gives up for whatever is ready; done when nothing is left that has a copy. Some are ready only
-/// when others are done: the catalog has to hear of new disks before it can tell what was on the
-/// old ones.
-Result<Step> go_on(const Invocation& invocation, client::Admin& admin, ArchivedRecords& archive,
-                   const std::set<std::string>& to_empty, Stranded& stranded,
-                   Recovered& recovered) {
-  ASSIGN(stranded, list_stranded(invocation, admin));
-  const bool has_controller =
-      std::ranges::count(stranded, "__catalog", &client::StrandedPartition::topic) == 0;
-  Step state_step{true};
-  if (has_controller) {
-    const Result<Step> taken = archive.take_state();
-    if (!taken.ok() && (taken.error().code != Code::kNoLeader || !recovered.empty()))
-      return taken.error();
-    if (taken.ok()) state_step = *taken;
-    // A broker that has just taken over the catalog lists nothing until it has applied its log.
-    if (stranded.empty() && state_step.done) {
-      ASSIGN(stranded, list_stranded(invocation, admin));
-    }
-  }
-  std::string words = state_step.words;
-  bool is_done = state_step.done;
-  for (const auto& partition : stranded) {
-    std::string state = what_to_do(partition.state);
-    ArchivedRecords::Progress archived;
-    if (partition.state == "ready" || has_no_copy(partition)) {
-      ASSIGN(archived, archive.take(partition));
-    }
-    const bool starts_empty = partition.state != "ready" && !archived.has_records &&
-                              to_empty.contains(stranded_name(partition));
-    is_done &= has_no_copy(partition) && !archived.has_records && !starts_empty;
-    if (starts_empty && archived.waiting.empty()) add_empty_replica(admin, partition);
-    if (!archived.waiting.empty()) {
-      state = archived.waiting;
-    } else if (partition.state == "ready" || archived.has_records || starts_empty) {
-      state = what_to_do("ready");
-      const auto done = lift(admin.write_off(partition.topic, partition.partition, archive.use()));
-      if (!done.ok() && done.error().code != Code::kConflict) return done.error();
-      if (!done.ok()) state = done.error().text;
-      recovered[partition.topic].insert(partition.partition);
-    }
-    words += (words.empty() ? "" : "\n") + stranded_name(partition) + ": " + state;
-  }
-  return Step{is_done, words};
-}
-
 // Giving up the records of some topics does not give up the state of the whole cluster.
 client::ArchiveUse archive_use_of(const Invocation& invocation) {
   if (!invocation.values.flag("without-archive")) return client::ArchiveUse::kRequired;
@@ -268,16 +204,51 @@ client::ArchiveUse archive_use_of(const Invocation& invocation) {
 }
 
 /// Names the recovered partitions that became known only after the plan.
-std::string unlisted_text(const Recovered& recovered, const std::vector<std::string>& planned) {
-  const std::set<std::string> listed(planned.begin(), planned.end());
+std::string unlisted_text(std::set<std::string> recovered,
+                          const std::vector<std::string>& planned) {
+  for (const std::string& name : planned) recovered.erase(name);
   std::string text;
-  for (const auto& [topic, partitions] : recovered) {
-    for (const int32_t partition : partitions) {
-      const std::string name = topic + "/" + std::to_string(partition);
-      if (!listed.contains(name)) text += " " + name;
-    }
-  }
+  for (const std::string& name : recovered) text += " " + name;
   return text.empty() ? text : "also recovered:" + text + "\n";
+}
+
+client::RecoverySpec spec_for(const Invocation& invocation, const Stranded& planned) {
+  client::RecoverySpec spec{.archive = archive_use_of(invocation),
+                            .patience = invocation.values.duration("wait-timeout")};
+  for (const std::string& text : invocation.positionals) {
+    const auto name = partition_name(text).value();  // check_partitions() has accepted it
+    spec.partitions.push_back({name.topic, name.partition});
+  }
+  // Only what the plan has shown without a replica. A faulty one can still be exported, so it must
+  // also be named.
+  for (const auto& partition : planned) {
+    const bool is_given_up =
+        partition.state == "damaged" && partition.left.empty() &&
+        std::ranges::count(invocation.positionals, stranded_name(partition)) > 0;
+    if (partition.state == "no_copy" || is_given_up)
+      spec.may_start_empty.push_back({partition.topic, partition.partition});
+  }
+  return spec;
+}
+
+// Below feature level 24, a new controller does not know the recovery, so it is started again.
+Result<Stranded> watch_recovery(const Invocation& invocation, client::Admin& admin,
+                                RecoveryWatch& watch) {
+  constexpr int kMaxRepeats = 3;
+  Stranded left;
+  int repeats = 0;
+  const auto look = [&]() -> Result<Step> {
+    ASSIGN(const Step step, watch.look());
+    if (!step.done) return step;
+    ASSIGN(left, list_stranded(invocation, admin));
+    const bool is_done =
+        std::ranges::count(left, "ready", &client::StrandedPartition::state) == 0 ||
+        repeats++ == kMaxRepeats;
+    if (!is_done) watch.repeat();
+    return Step{is_done, "starting the recovery again"};
+  };
+  TRY(wait_until_done(invocation, look, "run this command again"));
+  return left;
 }
 
 Result<Exit> force(Invocation& invocation) {
@@ -304,23 +275,10 @@ Result<Exit> force(Invocation& invocation) {
   }
   if (act && !effects.empty()) invocation.note(effects.substr(0, effects.size() - 1));
   Stranded left;
+  RecoveryWatch watch(admin, spec_for(invocation, *stranded));
   if (act) {
-    Recovered recovered;
-    std::set<std::string> to_empty;  // only what the plan has shown without a replica
-    for (const auto& partition : *stranded) {
-      // That deletes a faulty replica, whose records can still be exported.
-      const bool is_given_up =
-          partition.state == "damaged" && partition.left.empty() &&
-          std::ranges::count(invocation.positionals, stranded_name(partition)) > 0;
-      if (has_no_copy(partition) || is_given_up) to_empty.insert(stranded_name(partition));
-    }
-    if (!to_empty.empty() && !knows_used_offsets(admin)) to_empty.clear();
-    TRY(wait_until_done(
-        invocation, [&] { return go_on(invocation, admin, archive, to_empty, left, recovered); },
-        "run this command again"));
-    archive.request_restore_point();
-    abort_orphans(admin, recovered);
-    report.table += unlisted_text(recovered, report.names);
+    ASSIGN(left, watch_recovery(invocation, admin, watch));
+    report.table += unlisted_text(watch.recovered(), report.names);
   }
   if (act && !stranded->empty() && left.empty())
     report.table += "recovered: every partition listed has a leader again\n";
@@ -328,7 +286,7 @@ Result<Exit> force(Invocation& invocation) {
   for (const auto& one : left) invocation.note(stranded_name(one) + ": " + what_to_do(one.state));
   // With --without-archive, the operator expects that.
   const bool lacks_state =
-      archive.has_omitted_state() && archive.use() == client::ArchiveUse::kRequired;
+      watch.has_omitted_state() && archive_use_of(invocation) == client::ArchiveUse::kRequired;
   if (!left.empty() || lacks_state) return Exit::kPartial;
   if (act || stranded->empty()) return Exit::kDone;
   invocation.note("dry run: nothing was discarded; add --yes to force recovery");

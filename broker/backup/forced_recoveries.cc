@@ -1,0 +1,208 @@
+#include "broker/backup/forced_recoveries.h"
+
+#include <algorithm>
+
+#include "base/quantity_text.h"
+#include "base/version.h"
+#include "broker/backup/orphans.h"
+
+namespace strandlog::broker {
+namespace {
+
+constexpr int64_t kForcedPollMs = 100, kForcedRetryMs = 500;
+constexpr int64_t kOrphansPatienceMs = 20'000, kPointPatienceMs = 15'000;
+constexpr size_t kMaxReportedReasons = 100, kMaxReportedPartitions = 10'000;
+
+void add_names(std::vector<std::string>& names, const std::vector<std::string>& more) {
+  names.insert(names.end(), more.begin(), more.end());
+  std::ranges::sort(names);
+  names.erase(std::ranges::unique(names).begin(), names.end());
+}
+
+}  // namespace
+
+Async<> ForcedRecoveries::start(wire::ForcedRecovery wanted) {
+  wanted.step = Step::kPartitions;
+  // Without the offset floor, an empty partition would use its offsets again.
+  if (context_.catalog.feature_level() < kLevelSalvage) wanted.may_start_empty.clear();
+  const wire::ForcedRecovery before = current().value_or(wire::ForcedRecovery{});
+  if (before.step == Step::kPartitions && before.archive == wanted.archive) {
+    const bool covers_all = before.partitions.empty() || wanted.partitions.empty();
+    add_names(wanted.partitions, before.partitions);
+    add_names(wanted.may_start_empty, before.may_start_empty);
+    if (covers_all) wanted.partitions.clear();
+  }
+  progress_at_ = context_.turn.now;
+  if (wanted == before && !is_step_done_) co_return {};
+  if (std::exchange(is_starting_, true))
+    co_return Error{Code::kBusy, "a recovery is starting: retry"};
+  running_.reset();
+  auto storing = store(std::move(wanted));
+  const Result<void> stored = co_await storing;
+  is_starting_ = false;
+  co_return stored;
+}
+
+Async<> ForcedRecoveries::store(wire::ForcedRecovery recovery) {
+  if (context_.catalog.feature_level() < kLevelSalvage) {
+    unstored_ = recovery.step == Step::kNone ? std::nullopt : std::optional(std::move(recovery));
+    co_return {};
+  }
+  const wire::RestoreState command{.forced = std::move(recovery)};
+  AWAIT_TRY(context_.call(command));
+  unstored_.reset();
+  co_return {};
+}
+
+void ForcedRecoveries::tick() {
+  if (running_ && running_->is_done()) {
+    if (!running_->take().ok()) next_attempt_ = context_.turn.now.plus_ms(kForcedRetryMs);
+    running_.reset();
+  }
+  const std::optional<wire::ForcedRecovery>& recovery = current();
+  if (running_ && recovery != running_for_) running_.reset();
+  if (running_ || !recovery || is_starting_ || context_.turn.now < next_attempt_) return;
+  running_for_ = recovery;
+  is_step_done_ = false;
+  running_.emplace(run_step(*recovery));
+}
+
+Async<> ForcedRecoveries::run_step(wire::ForcedRecovery recovery) {
+  wire::ForcedRecovery next{Step::kNone, recovery.archive};
+  if (recovery.step == Step::kPartitions) {
+    AWAIT_TRY(recover_partitions(recovery));
+    next.step = Step::kTransactions;
+  } else if (recovery.step == Step::kTransactions) {
+    AWAIT_TRY(end_orphans());
+    if (recovery.archive == wire::ArchiveUse::kRequired) next.step = Step::kRestorePoint;
+  } else {
+    AWAIT_TRY(create_restore_point());
+  }
+  is_step_done_ = true;
+  AWAIT_TRY(store(next));
+  co_return {};
+}
+
+// The decision must not wait for failures that the operator has not seen, so it lapses.
+Async<> ForcedRecoveries::recover_partitions(wire::ForcedRecovery recovery) {
+  waiting_.clear();
+  seen_.clear();
+  progress_at_ = context_.turn.now;
+  while (true) {
+    AWAIT_ASSIGN(const bool is_done, advance_partitions(recovery));
+    if (is_done && !state_.has_work()) co_return {};
+    if (context_.turn.now >= progress_at_.plus_ms(recovery.patience_ms)) break;
+    AWAIT_TRY(context_.pause(kForcedPollMs));
+  }
+  for (const auto& [name, reason] : waiting_)
+    context_.reporter.tell(events::kStateNotRecovered, {kv("why", name + ": " + reason)});
+  co_return {};
+}
+
+Async<bool> ForcedRecoveries::advance_partitions(wire::ForcedRecovery recovery) {
+  const std::set<std::string> named(recovery.partitions.begin(), recovery.partitions.end());
+  const std::set<std::string> empty(recovery.may_start_empty.begin(),
+                                    recovery.may_start_empty.end());
+  std::vector<std::pair<wire::TopicPartition, std::string>> stranded, groups;
+  for (const auto& [id, topic] : context_.catalog.topics()) {
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      if (!may_need_recovery(context_, topic.partitions[number])) continue;
+      const wire::TopicPartition where{id, number};
+      std::string name = name_of(context_.catalog, where);
+      if (named.empty() || named.contains(name))
+        (is_internal_topic(topic.name) ? groups : stranded).emplace_back(where, std::move(name));
+    }
+  }
+  // The groups come last, because the archive's records may show that a transaction has committed.
+  const size_t first_of_groups = stranded.size();
+  stranded.insert(stranded.end(), groups.begin(), groups.end());
+  std::set<std::string> unfinished;
+  bool is_reading = false;
+  for (size_t i = 0; i < stranded.size() && !(is_reading && i >= first_of_groups); ++i) {
+    const std::string& name = stranded[i].second;
+    auto advancing =
+        advance_partition(context_, stranded[i].first, recovery.archive, empty.contains(name));
+    const Result<PartitionProgress> advanced = co_await advancing;
+    PartitionProgress progress{PartitionProgress::State::kWaiting};
+    if (advanced.ok()) progress = *advanced;
+    if (!advanced.ok()) progress.text = advanced.error().text;
+    if (progress.state == PartitionProgress::State::kDone) continue;
+    unfinished.insert(name);
+    is_reading |=
+        note_waiting(name, progress) && progress.state == PartitionProgress::State::kReading;
+  }
+  if (std::erase_if(waiting_, [&](const auto& one) { return !unfinished.contains(one.first); }) > 0)
+    progress_at_ = context_.turn.now;
+  co_return unfinished.empty();
+}
+
+// A failing read starts again and again, which must not pass for progress.
+bool ForcedRecoveries::note_waiting(const std::string& name, const PartitionProgress& progress) {
+  if (progress.state == PartitionProgress::State::kForced) recovered_.insert(name);
+  if (seen_.emplace(name, progress.text).second) {
+    progress_at_ = context_.turn.now;
+    waiting_[name] = progress.text;
+  }
+  return waiting_.try_emplace(name, progress.text).first->second == progress.text;
+}
+
+Async<> ForcedRecoveries::end_orphans() {
+  std::map<std::string, size_t> aborted;
+  std::string why = "some are still open";
+  bool is_done = false;
+  for (const Time deadline = context_.turn.now.plus_ms(kOrphansPatienceMs);
+       !is_done && context_.turn.now < deadline;) {
+    auto aborting = abort_orphans(context_, aborted);
+    const Result<bool> result = co_await aborting;
+    is_done = result.ok() && *result;
+    if (!result.ok()) why = result.error().text;
+    if (!is_done) AWAIT_TRY(context_.pause(kForcedPollMs));
+  }
+  for (const auto& [topic, count] : aborted)
+    warnings_.insert(topic + ": aborted transactions whose end was lost: " + std::to_string(count));
+  if (!is_done)
+    warn("check `strandlog txn list --topic NAME` for transactions that stay open: " + why);
+  co_return {};
+}
+
+Async<> ForcedRecoveries::create_restore_point() {
+  if (context_.archive().root.empty() || context_.archive().id.empty()) co_return {};
+  wire::BackupRequest request{wire::BackupRequest::Action::kCreate};
+  for (const Time deadline = context_.turn.now.plus_ms(kPointPatienceMs);
+       context_.turn.now < deadline;) {
+    auto calling = context_.call(request);
+    const auto answer = co_await calling;
+    if (answer.ok()) request.number = std::get<wire::BackupAnswer>(*answer).wanted;
+    if (request.number != 0 && context_.row().point >= request.number) co_return {};
+    AWAIT_TRY(context_.pause(kForcedPollMs));
+  }
+  warn("no restore point has the recovered partitions yet: see `strandlog backup status`");
+  co_return {};
+}
+
+void ForcedRecoveries::warn(const std::string& text) {
+  warnings_.insert(text);
+  context_.reporter.tell(events::kStateNotRecovered, {kv("why", text)});
+}
+
+void ForcedRecoveries::report(wire::BackupAnswer::Recovery& progress) {
+  progress.is_running |= is_running();
+  for (const auto& [name, reason] : waiting_) {
+    if (progress.waiting.size() == kMaxReportedReasons) {
+      progress.waiting.push_back("and " +
+                                 counted(waiting_.size() - kMaxReportedReasons, "more partition"));
+      break;
+    }
+    progress.waiting.push_back(std::string(name).append(": ").append(reason));
+  }
+  if (progress.is_running) return;
+  progress.recovered.assign(recovered_.begin(), recovered_.end());
+  progress.recovered.resize(std::min(progress.recovered.size(), kMaxReportedPartitions));
+  progress.warnings.assign(warnings_.begin(), warnings_.end());
+  waiting_.clear();
+  seen_.clear();
+  recovered_.clear();
+  warnings_.clear();
+}
+
+}  // namespace strandlog::broker

@@ -1,0 +1,28 @@
+#include "tools/cli/admin/recovery_watch.h"
+
+namespace strandlog::tools {
+
+Result<Step> RecoveryWatch::look() {
+  if (!given_up_.empty()) return Step{false, given_up_};
+  if (!has_started_) {
+    const auto started = lift(admin_.force_recovery(spec_));
+    if (!started.ok() && started.error().code == Code::kConflict)
+      return Step{false, "__catalog/0: " + started.error().text};
+    TRY(started);
+    has_started_ = true;
+  }
+  ASSIGN(const client::RecoveryProgress progress, lift(admin_.follow_recovery(spec_.archive)));
+  for (const std::string& what : progress.omitted) {
+    if (omitted_.insert(what).second) print_warning("not recovered: " + what);
+  }
+  for (const std::string& warning : progress.warnings) print_warning(warning);
+  recovered_.insert(progress.recovered.begin(), progress.recovered.end());
+  std::string words =
+      progress.error ? "recovering configs and offsets: " + progress.error->text : "";
+  for (const std::string& line : progress.waiting) words += (words.empty() ? "" : "\n") + line;
+  if (!progress.is_running) given_up_ = words;
+  if (!progress.is_running && words.empty()) return Step{true};
+  return Step{false, words.empty() ? "recovering configs, offsets and transactions" : words};
+}
+
+}  // namespace strandlog::tools
