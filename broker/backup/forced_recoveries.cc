@@ -44,7 +44,8 @@ Async<> ForcedRecoveries::start(wire::ForcedRecovery wanted) {
 }
 
 Async<> ForcedRecoveries::store(wire::ForcedRecovery recovery) {
-  if (context_.catalog.feature_level() < kLevelSalvage) {
+  // A loss marker can have stored one although the recovered catalog has lost its level.
+  if (context_.catalog.feature_level() < kLevelSalvage && !context_.catalog.forced_recovery()) {
     unstored_ = recovery.step == Step::kNone ? std::nullopt : std::optional(std::move(recovery));
     co_return {};
   }

@@ -76,43 +76,49 @@ Result<Losses> losses_of(const PeerHealth& health, const std::string& name,
 // Nobody can commit anything: each replica that is left is told by itself, and judges by who speaks
 // for the others' brokers now. Of several the one with the newest configuration knows who they are:
 // the answer says how new it is.
-void CatalogRecovery::write_off_catalog(const ReplyTo& to, const wire::WriteOffRequest& request) {
-  const bool dry_run = request.dry_run;
-  const std::string marker_body = catalog_marker_body(
-      request.archive, catalog_.feature_level() >= kLevelSalvage ? request.forced : std::nullopt);
+Copies CatalogRecovery::write_off_catalog(const ReplyTo& to, const wire::WriteOffRequest& request) {
+  const std::string marker_body = catalog_marker_body(request.archive, request.forced);
   const BrokerId newest = broker_with_newest_tables();
-  if (newest == self_.address.broker) {
-    const Result<void> done = continue_from_tables(dry_run, marker_body);
-    if (!done.ok()) return to.fail(done.error().code, done.error().text);
-    return to.answer(wire::DoneAnswer{0, catalog_.applied()});
+  Result<Copies> electing = Copies();
+  Index configuration = catalog_.applied();
+  if (newest == BrokerId{}) {
+    electing = continue_from_replica(request.dry_run, marker_body);
+    configuration = report(false).configuration;
+  } else if (newest != self_.address.broker) {
+    electing = Error{Code::kStale, name_of(newest) + " has a newer catalog: try another broker"};
+  } else if (const auto done = continue_from_tables(request.dry_run, marker_body); !done.ok()) {
+    electing = done.error();
   }
-  if (newest != BrokerId{}) {
-    return to.fail(Code::kStale, name_of(newest) + " has a newer catalog: try another broker");
+  if (!electing.ok()) {
+    to.fail(electing.error().code, electing.error().text);
+    return {};
   }
+  to.answer(wire::DoneAnswer{0, configuration});
+  return std::move(*electing);
+}
+
+Result<Copies> CatalogRecovery::continue_from_replica(bool dry_run,
+                                                      const std::string& marker_body) {
   const Replica* replica = follower_.own();
-  if (!replica || !replica->group) {
-    return to.fail(Code::kStale, "this broker has no replica of the catalog: try another broker");
-  }
+  if (!replica || !replica->group)
+    return Error{Code::kStale, "this broker has no replica of the catalog: try another broker"};
   wire::Configuration members = to_wire(replica->group->membership());
   std::vector<Copies> halves = {members.voters};
   if (!members.outgoing.empty()) halves.push_back(members.outgoing);
-  auto losses = losses_of(health_, "the catalog", halves,
-                          [this](const auto& voter) { return claims_.has_another_store(voter); });
-  if (!losses.ok()) return to.fail(losses.error().code, losses.error().text);
-  if (const auto agreed = check_other_brokers(replica->group->membership()); !agreed.ok()) {
-    return to.fail(agreed.error().code, agreed.error().text);
+  ASSIGN(const Losses losses, losses_of(health_, "the catalog", halves, [this](const auto& voter) {
+           return claims_.has_another_store(voter);
+         }));
+  TRY(check_other_brokers(replica->group->membership()));
+  if (dry_run) return Copies();
+  reporter_.tell(events::kCatalogForced,
+                 {kv("brokers", copies_text(losses.lost.empty() ? losses.left : losses.lost))});
+  written_off_ = losses.lost;
+  if (losses.lost.empty()) {
+    replicas_.give_up_missing_entries(replica->spec.uid, losses.left, marker_body);
+  } else {
+    replicas_.go_on_with(replica->spec.uid, losses.left, marker_body);
   }
-  if (!dry_run) {
-    const Copies& named = losses->lost.empty() ? losses->left : losses->lost;
-    reporter_.tell(events::kCatalogForced, {kv("brokers", copies_text(named))});
-    written_off_ = losses->lost;
-    if (losses->lost.empty()) {
-      replicas_.give_up_missing_entries(replica->spec.uid, losses->left, marker_body);
-    } else {
-      replicas_.go_on_with(replica->spec.uid, losses->left, marker_body);
-    }
-  }
-  to.answer(wire::DoneAnswer{0, replica->group->membership().index});
+  return losses.left;
 }
 
 wire::CatalogReport CatalogRecovery::report(bool has_leader) const {

@@ -58,7 +58,8 @@ class CatalogRecovery {
   void observe(const wire::PeerMessage& message);
   /// Makes the local replica continue without the voters whose disks were replaced. Fails with
   /// kStale if another broker should do that, and with kConflict if no broker may.
-  void write_off_catalog(const ReplyTo& to, const wire::WriteOffRequest& request);
+  /// Returns the replicas that must hold the election together, if it has agreed to take part.
+  Copies write_off_catalog(const ReplyTo& to, const wire::WriteOffRequest& request);
   /// On the new controller: commits which stores were given up, so that they cannot return.
   void tell_what_is_written_off(CatalogWriter& writer);
 
@@ -71,6 +72,7 @@ class CatalogRecovery {
   Result<void> check_other_brokers(const raft::Membership& own, bool is_newest = false) const;
   /// The broker whose tables are newer than every voter's log; 0 if there is none.
   BrokerId broker_with_newest_tables() const;
+  Result<Copies> continue_from_replica(bool dry_run, const std::string& marker_body);
   Result<void> continue_from_tables(bool dry_run, std::string_view marker_body);
 
   const Self& self_;

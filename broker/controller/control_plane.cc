@@ -1,7 +1,10 @@
 #include "broker/controller/control_plane.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
+
+#include "base/version.h"
 
 namespace strandlog::broker {
 namespace {
@@ -188,10 +191,18 @@ bool ControlPlane::lets_resume(BrokerId broker, const StoreId& store) {
 
 void ControlPlane::force_recovery(const ReplyTo& to, const wire::WriteOffRequest& request,
                                   uint32_t deadline_ms) {
-  if (request.where == kCatalogPartition && follower_.begun() && !leader()) {
-    return recovery_.write_off_catalog(to, request);
+  if (request.where != kCatalogPartition || !follower_.begun() || leader() != nullptr)
+    return operate(to, request, deadline_ms);
+  wire::WriteOffRequest own = request;
+  // After a crash, the tables may lack the level that the data directory has reached.
+  if (std::max(catalog_.feature_level(), context_.config.directory_level) < kLevelSalvage)
+    own.forced.reset();
+  const bool is_from_survivor = to.principal.kind == Principal::Kind::kBroker;
+  // The election needs all survivors, and the command may not know them, or may die.
+  for (const wire::CatalogReplica& survivor : recovery_.write_off_catalog(to, own)) {
+    if (!is_from_survivor && survivor.broker != self_.address.broker)
+      context_.client.send({survivor.broker, own});
   }
-  operate(to, request, deadline_ms);
 }
 
 void ControlPlane::balance(const ReplyTo& to, const wire::BalanceRequest& request,

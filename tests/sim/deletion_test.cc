@@ -4,6 +4,7 @@
 #include <array>
 
 #include "store/format/segment_format.h"
+#include "tests/sim/journal_holes.h"
 #include "tests/sim/story.h"
 #include "wire/codec.h"
 
@@ -186,7 +187,7 @@ std::vector<std::string> a_record_to_compact_is_corrupt() {
   Story story(1);
   story.send(0, 6 * kRecordsPerSend);
   story.wait_ms(3000);
-  story.disk(1).flip(story.segment(1, 0, 1), 5000);
+  corrupt_all_copies(story.disk(1), story.segment(1, 0, 1), 5000);
   story.expect(
       story.cluster.admin()
           .alter_topic({"t", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1000"}}})

@@ -59,6 +59,22 @@ bool erase_recent_commits(SimBroker& broker, Dice& dice) {
   return true;
 }
 
+void corrupt_all_copies(store::FakeDisk& disk, const std::string& segment, uint64_t position) {
+  const std::vector<uint8_t> content = disk.bytes_of(segment);
+  // The entry's header has its index and checksums.
+  const std::string_view before = text_of(ByteView(content).first(position));
+  const std::string_view header =
+      text_of(content).substr(before.rfind("SL\x01"), kEntryHeaderBytes);
+  for (const std::string& path : disk.files()) {
+    if (!path.ends_with(".jnl")) continue;
+    const std::vector<uint8_t> journal = disk.bytes_of(path);
+    for (size_t at = text_of(journal).find(header); at != std::string_view::npos;
+         at = text_of(journal).find(header, at + 1))
+      disk.flip(path, at);
+  }
+  disk.flip(segment, position);
+}
+
 Promises promises_of(SimBroker& broker) {
   store::FakeDisk image = broker.disk();
   image.crash(0, {});

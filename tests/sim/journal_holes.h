@@ -25,4 +25,7 @@ Promises promises_of(SimBroker& broker);
 /// For a broker that has just started. Empty if it keeps them all, or has given up its store.
 std::string broken_promise(const Promises& promises, SimBroker& broker);
 
+/// Corrupts a byte of a segment, and the copy that the journal may still have of it.
+void corrupt_all_copies(store::FakeDisk& disk, const std::string& segment, uint64_t position);
+
 }  // namespace strandlog::sim

@@ -229,7 +229,6 @@ TEST_F(Duplicates, GiveWayToTheOriginalOnceTheyStop) {
   duplicate_->kill();
   run_.wait_ms(kReplaceAfterMs);
   run_.expect_redundancy();
-  run_.expect(run_.repairs("original-resumes") == 1, "the repair is not one event");
   ASSERT_TRUE(duplicate_->start());
   run_.wait_ms(15'000);
   run_.broker(3).kill();
@@ -249,6 +248,7 @@ TEST(Successors, GiveWaySoonToADiskThatAPartitionNeeds) {
   run.wait_ms(15'000);
   successor->kill();
   run.expect_soon([&] { return is_member(run, 3); }, "the only copy has to wait");
+  run.expect(run.repairs("original-resumes") == 1, "the repair is not one event");
 }
 
 TEST_F(Duplicates, KeepTheIdWhileAPartitionNeedsTheirDisk) {

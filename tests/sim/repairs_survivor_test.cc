@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "store/format/segment_format.h"
+#include "tests/sim/journal_holes.h"
 #include "tests/sim/unattended.h"
 
 namespace strandlog::sim {
@@ -204,7 +205,7 @@ TEST_F(TwoReplicas, ACorruptSurvivorStaysManual) {
   const auto segment = std::ranges::find_if(
       files, [&](const auto& path) { return path.starts_with(store::segment_directory(uid)); });
   ASSERT_NE(segment, files.end());
-  disk.flip(*segment, disk.bytes_of(*segment).size() / 2, 1);
+  corrupt_all_copies(disk, *segment, disk.bytes_of(*segment).size() / 2);
   run_.expect_soon([&] { return run_.health_says("with corrupt entries"); }, "no scrub finds it");
   pause_repairs(false);
   run_.expect_manual("t");

@@ -51,8 +51,12 @@ class DiskLossRun {
   // I69: the command makes one request and dies, and controllers crash at any step.
   void recover() {
     run_.allow_forced_recovery();
-    run_.expect_soon([&] { return run_.cluster.admin().request_recovery({}).ok(); },
-                     "it is refused");
+    auto requested = run_.cluster.admin().request_recovery({});
+    for (int attempt = 0; attempt < 20 && !requested.ok(); ++attempt) {
+      run_.wait_ms(1000);
+      requested = run_.cluster.admin().request_recovery({});
+    }
+    if (!requested.ok()) run_.cluster.violated("I68: it is refused: " + requested.error().text);
     for (uint64_t crashes = dice_.below(3); crashes > 0; --crashes) {
       run_.cluster.wait_for(
           30'000, [&] { return run_.catalog().forced_recovery() && run_.leader("") != 0; });
