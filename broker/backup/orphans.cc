@@ -45,7 +45,8 @@ Async<wire::ProduceAnswer> abort_orphan_in(BackupContext& context, wire::TopicPa
     if (const auto* owner = owner_of(active, producer, where)) {
       co_return Error{Code::kConflict, std::string("a coordinator has this transaction in state ") +
                                            name_of(owner->phase) +
-                                           ": abort all of it by its transactional ID"};
+                                           ": abort all of it by its transactional ID \"" +
+                                           owner->id + "\""};
     }
   }
   AWAIT_ASSIGN(wire::AnswerBody answer, context.call(std::move(request)));

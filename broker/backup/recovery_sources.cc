@@ -157,7 +157,8 @@ Async<wire::BackupItem> ask_leader(BackupContext& context, wire::BackupStepReque
 bool has_live_leader(const BackupContext& context, const CatalogPartition& partition) {
   const wire::LeaderNotice* notice = context.locator.serving_leader_of(partition.group);
   const wire::CatalogReplica* leader = notice != nullptr ? partition.find(notice->leader) : nullptr;
-  return leader != nullptr && !context.catalog.is_lost(*leader);
+  return leader != nullptr && !context.catalog.is_lost(*leader) &&
+         !context.health.is_faulty(*leader);
 }
 
 Async<wire::GroupsPage> read_all_groups(BackupContext& context, wire::TopicPartition where,

@@ -15,12 +15,19 @@ using Answered = wire::MetadataAnswer;
 constexpr int64_t kPatienceMs = 1000;  // with each broker
 constexpr int64_t kStepDownPollMs = 50, kStepDownWaitMs = 10'000;
 
+/// A replica that has become faulty while its broker was down cannot say that it no longer leads.
+bool has_leader(const Answered::Partition& partition) {
+  return partition.leader != BrokerId{} &&
+         std::ranges::none_of(partition.replicas, [&](const auto& replica) {
+           return replica.broker == partition.leader && replica.faulty;
+         });
+}
+
 /// A leader that has lost its majority remains the leader until its next quorum check.
 bool has_leader_without_majority(const Answered& metadata) {
   return std::ranges::any_of(metadata.topics, [&](const Answered::Topic& topic) {
     return std::ranges::any_of(topic.partitions, [&](const Answered::Partition& partition) {
-      return partition.created && partition.leader != BrokerId{} &&
-             !has_majority(metadata, partition);
+      return partition.created && has_leader(partition) && !has_majority(metadata, partition);
     });
   });
 }
@@ -115,7 +122,7 @@ Result<std::vector<StrandedPartition>> AdminCore::list_stranded() {
   std::vector<std::pair<BrokerId, wire::TopicPartition>> copies;
   for (const auto& topic : answer->topics) {
     for (const auto& partition : topic.partitions) {
-      if (!partition.created || partition.leader != BrokerId{}) continue;
+      if (!partition.created || has_leader(partition)) continue;
       const wire::TopicPartition where{topic.id, partition.partition};
       const bool seems_whole = has_majority(*answer, partition);
       if (seems_whole && !is_stranded(*answer, where)) continue;  // it will elect one

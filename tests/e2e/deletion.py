@@ -221,10 +221,10 @@ def test_an_embedded_broker_that_runs_five_minutes_a_day_expires_its_records():
         pytest.fail("the record has not expired")
 
 
-def corrupt(k, broker, value):
+def corrupt(k, broker, value, patterns=("*.seg",)):
     """Changes one byte of `value` in the segments of a stopped broker."""
     found = 0
-    for path in pathlib.Path(k.data(broker)).rglob("*.seg"):
+    for path in [path for pattern in patterns for path in pathlib.Path(k.data(broker)).rglob(pattern)]:
         data = path.read_bytes()
         found += data.count(value)
         path.write_bytes(data.replace(value, b"#" + value[1:]))
@@ -247,7 +247,7 @@ def test_compaction_stops_at_corruption_until_the_loss_is_accepted():
         for _ in range(3):
             push_into_segments(k, "rights", *keyed)
         k.stop()
-        corrupt(k, 1, b"access-revoked")
+        corrupt(k, 1, b"access-revoked", ("*.seg", "*.jnl"))  # or the journal's copy repairs it
         k.start(1, *small_journal)
         c.wait_for("it leads", lambda: k.on_cluster("cat", "rights", "-n", "1", code=None).stdout)
         for _ in range(2):

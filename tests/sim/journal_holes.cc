@@ -62,9 +62,8 @@ bool erase_recent_commits(SimBroker& broker, Dice& dice) {
 void corrupt_all_copies(store::FakeDisk& disk, const std::string& segment, uint64_t position) {
   const std::vector<uint8_t> content = disk.bytes_of(segment);
   // The entry's header has its index and checksums.
-  const std::string_view before = text_of(ByteView(content).first(position));
   const std::string_view header =
-      text_of(content).substr(before.rfind("SL\x01"), kEntryHeaderBytes);
+      text_of(content).substr(text_of(content).rfind("SL\x01", position), kEntryHeaderBytes);
   for (const std::string& path : disk.files()) {
     if (!path.ends_with(".jnl")) continue;
     const std::vector<uint8_t> journal = disk.bytes_of(path);
