@@ -16,7 +16,7 @@ constexpr size_t kMaxReportedReasons = 100, kMaxReportedPartitions = 10'000;
 void add_names(std::vector<std::string>& names, const std::vector<std::string>& more) {
   names.insert(names.end(), more.begin(), more.end());
   std::ranges::sort(names);
-  names.erase(std::ranges::unique(names).begin(), names.end());
+  names.erase(std::unique(names.begin(), names.end()), names.end());
 }
 
 }  // namespace
@@ -96,7 +96,8 @@ Async<> ForcedRecoveries::recover_partitions(wire::ForcedRecovery recovery) {
     AWAIT_TRY(context_.pause(kForcedPollMs));
   }
   for (const auto& [name, reason] : waiting_)
-    context_.reporter.tell(events::kStateNotRecovered, {kv("why", name + ": " + reason)});
+    context_.reporter.tell(events::kStateNotRecovered,
+                           {kv("why", std::string(name).append(": ").append(reason))});
   co_return {};
 }
 

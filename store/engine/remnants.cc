@@ -22,22 +22,25 @@ EntryHeader header_of_remnant(const ReplicaLog& log, const Bytes& entry) {
 
 EntryFinder remnant_finder(ReplicaTable& table) {
   EntryFinder finder;
-  for (auto& [uid, log] : table.logs) {
+  for (auto& one : table.logs) {
+    ReplicaLog& log = one.second;
     if (log.in_service() && log.state().is_short())
-      finder.add(log.state().spec.group, [&log](const EntryView& one) { add_remnant(log, one); });
+      finder.add(log.state().spec.group,
+                 [&log](const EntryView& entry) { add_remnant(log, entry); });
   }
   return finder;
 }
 
 void find_remnants_in_segments(Disk& disk, ReplicaTable& table) {
   uint64_t kept_bytes = 0;
-  for (auto& [uid, log] : table.logs) {
+  for (auto& one : table.logs) {
+    ReplicaLog& log = one.second;
     if (!log.in_service() || !log.state().is_short()) continue;
     EntryFinder finder;
     finder.add(log.state().spec.group, [&](const EntryView& entry) {
       if (add_remnant(log, entry)) kept_bytes += entry.whole.size();
     });
-    for (const std::string& path : segment_files_after(disk, uid, log.state().last)) {
+    for (const std::string& path : segment_files_after(disk, one.first, log.state().last)) {
       if (kept_bytes >= kMaxSegmentRemnantBytes) return;
       if (const auto bytes = read_whole_file(disk, path); bytes.ok()) finder.search(*bytes);
     }

@@ -185,8 +185,9 @@ class Directories:
             missing = self.expected(topic) - served.keys()
             c.require(not missing or done.returncode in (7, 8), f"{missing} are lost silently")
             gaps = [range(int(first), int(end)) for first, end in GAP.findall(done.stderr)]
-            unreported = {name for name in missing if not any(self.offsets[topic][name] in one for one in gaps)}
-            c.require(not unreported, f"{unreported} lie in no gap: {done.stderr}")
+            for name in missing:
+                offset = self.offsets[topic][name]
+                c.require(any(offset in one for one in gaps), f"{name} lies in no gap: {done.stderr}")
             is_complete &= not missing
             if topic == "transactional":
                 # The transaction that was open at a gap may be aborted.

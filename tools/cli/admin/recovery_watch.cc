@@ -8,7 +8,7 @@ Result<Step> RecoveryWatch::look() {
     const auto started = lift(admin_.force_recovery(spec_));
     if (!started.ok() && started.error().code == Code::kConflict)
       return Step{false, "__catalog/0: " + started.error().text};
-    TRY(started);
+    if (!started.ok()) return started.error();
     has_started_ = true;
   }
   ASSIGN(const client::RecoveryProgress progress, lift(admin_.follow_recovery(spec_.archive)));
