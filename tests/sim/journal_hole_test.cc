@@ -237,6 +237,71 @@ std::vector<std::string> a_partition_starts_empty(uint64_t seed) {
   return story.cluster.violations();
 }
 
+// Two voters of the catalog have lost their ends. The intact one misses the operator's request.
+std::vector<std::string> an_intact_voter_is_not_told(uint64_t seed) {
+  Story story(3, without_checkpoints());
+  Dice dice(seed);
+  story.wait_ms(1500);
+  std::map<size_t, RoundNumber> kept;
+  for (const size_t broker : {2U, 3U}) kept[broker] = newest_commit(story.cluster.broker(broker));
+  story.send(0, 5);
+  story.wait_ms(1500);
+  for (const size_t broker : {1U, 2U, 3U}) story.kill(broker);
+  for (const auto& [broker, last] : kept)
+    erase_commits(story.cluster.broker(broker), last, RoundNumber{UINT64_MAX});
+  for (const size_t broker : {1U, 2U, 3U}) story.start(broker);
+  story.wait_ms(10'000);
+  for (const size_t broker : {2U, 3U}) {
+    story.cluster.network().cut(story.cluster.broker(broker).host(),
+                                story.cluster.broker(1).host());
+    story.cluster.network().cut(story.cluster.broker(1).host(),
+                                story.cluster.broker(broker).host());
+  }
+  (void)story.cluster.port().call(story.cluster.broker(2).config().listen, wire::WriteOffRequest{},
+                                  1000);
+  story.wait_ms(dice.between(15'000, 20'000));
+  story.cluster.network().heal_all();
+  story.wait_ms(15'000);
+  const broker::Catalog& catalog = story.cluster.broker(2).shard().catalog();
+  // A loss marker skips a million replica IDs.
+  story.expect(catalog.term() < Term{1'000'000} || catalog.next_uid() > Uid{1'000'000},
+               "I66: truncated voters have elected a leader that marks no loss");
+  return story.cluster.violations();
+}
+
+// No summary follows the election.
+std::vector<std::string> a_lost_end_hides_an_election(uint64_t seed) {
+  Story story(3, without_checkpoints());
+  const size_t number = 1 + seed % 3;
+  SimBroker& voter = story.cluster.broker(number);
+  story.wait_ms(1500);
+  const RoundNumber kept = newest_commit(voter);
+  const auto heir = static_cast<int32_t>(story.followers(0).first);
+  story.expect(story.cluster.admin().transfer_leader("t", 0, heir).ok(), "there is no election");
+  story.wait_ms(1500);
+  const Promises promises = promises_of(voter);
+  story.kill(number);
+  erase_commits(voter, kept, RoundNumber{UINT64_MAX});
+  story.start(number);
+  const std::string broken = broken_promise(promises, voter);
+  story.expect(broken.empty(), broken);
+  return story.cluster.violations();
+}
+
+TEST(JournalHoles, AtTheEndHideNoTerm) {
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    SCOPED_TRACE(seed);
+    tell([&] { return a_lost_end_hides_an_election(seed); });
+  }
+}
+
+TEST(JournalHoles, NeverEndInAnOrdinaryElection) {
+  for (uint64_t seed = 1; seed <= 12; ++seed) {
+    SCOPED_TRACE(seed);
+    tell([&] { return an_intact_voter_is_not_told(seed); });
+  }
+}
+
 TEST(JournalHoles, OverAMarkerAbortOnlyThatTransactionAndReportIt) {
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     SCOPED_TRACE(seed);
