@@ -1,3 +1,4 @@
+// Which brokers can take a replica for each purpose.
 #include "base/replica_admission.h"
 
 #include <gtest/gtest.h>
