@@ -58,6 +58,7 @@ strandlog_library(broker
     catalog/backup_rows.cc
     catalog/catalog.cc
     catalog/catalog_assignment.cc
+    catalog/catalog_moves.cc
     catalog/catalog_deletion.cc
     catalog/catalog_lifetimes.cc
     catalog/catalog_recovery.cc
@@ -132,6 +133,7 @@ strandlog_library(broker
     controller/rack_exposure.cc
     controller/reassignment.cc
     controller/reconciler.cc
+    controller/store_needs.cc
     controller/refusals.cc
     controller/repair_supervisor.cc
     controller/replica_supervisor.cc

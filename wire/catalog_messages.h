@@ -78,6 +78,9 @@ struct MoveReplica {
   Uid from;                   ///< who goes; 0: nobody
   CatalogReplica to;          ///< uid 0: nobody
   int64_t held_until_ms = 0;  ///< from feature level 5, of a manual move; see Reassign
+  /// From feature level 24, for a partition with one replica: it becomes a voter together with
+  /// `to`.
+  std::optional<CatalogReplica> second = {};
   bool operator==(const MoveReplica&) const = default;
 };
 
@@ -309,6 +312,8 @@ struct PartitionRow {
   Uid barred = {};
   Offset offset_floor = {};
   bool is_relocated = false;
+  std::optional<CatalogReplica> second = {};  ///< beside `comes`
+  bool is_growing = false;
   bool operator==(const PartitionRow&) const = default;
 };
 /// A replica of a deleted topic whose store has not confirmed its destruction.

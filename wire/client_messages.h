@@ -399,6 +399,10 @@ struct MetadataAnswer {
     Uid from;     ///< who goes; 0: nobody
     bool made = false;
     bool cancelled = false;
+    // A second learner, which becomes a voter together with the first; 0: there is none.
+    BrokerId second_to = {};
+    Uid second_uid = {};
+    bool second_made = false;
     bool operator==(const Move&) const = default;
   };
   struct Partition {

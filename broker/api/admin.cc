@@ -226,6 +226,11 @@ wire::MetadataAnswer::Partition Admin::describe(uint32_t number,
   if (const auto& move = partition.move) {
     bool made = partition.made.contains(move->to.uid);
     described.move = {move->to.broker, move->to.uid, move->from, made, move->cancelled};
+    if (const auto& second = move->second) {
+      described.move->second_to = second->broker;
+      described.move->second_uid = second->uid;
+      described.move->second_made = partition.made.contains(second->uid);
+    }
   }
   described.copies = partition.copies;
   described.assigned = partition.assigned;
@@ -297,7 +302,7 @@ std::vector<wire::DescribePartitionsAnswer::Replica> Admin::conditions(
   const std::vector<Uid> out_of_sync = replica.group->out_of_sync();
   const std::vector<store::LogPiece> pieces = store_.pieces(replica.spec.uid);
   std::vector<wire::CatalogReplica> all = partition.replicas;
-  if (partition.move && partition.move->to.uid != Uid{}) all.push_back(partition.move->to);
+  if (partition.move) std::ranges::copy(partition.move->learners(), std::back_inserter(all));
   for (const auto& member : all) {
     wire::DescribePartitionsAnswer::Replica described{
         member.broker, member.uid, State::kOffline, {}};

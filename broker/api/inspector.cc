@@ -83,7 +83,7 @@ void Inspector::add_led(PartitionSurvey& survey, const CatalogPartition& partiti
   if (!partition.move || partition.move->cancelled || partition.move->to.uid == Uid{}) return;
   const auto described = admin_.describe({leader.spec.topic, leader.spec.partition});
   for (const auto& replica : described.replicas) {
-    if (replica.uid != partition.move->to.uid) continue;
+    if (partition.move->learner(replica.uid) == nullptr) continue;
     survey.move_bytes += described.bytes;
     survey.move_bytes_left += described.bytes - std::min(described.bytes, replica.bytes);
   }

@@ -33,6 +33,7 @@ bool is_command(const wire::catalog::Command& command) {
 
 const wire::CatalogReplica* CatalogPartition::find(Uid uid) const {
   if (move && move->to.uid == uid) return &move->to;
+  if (const auto* learner = move ? move->learner(uid) : nullptr) return learner;
   auto found = std::find_if(replicas.begin(), replicas.end(),
                             [&](const auto& replica) { return replica.uid == uid; });
   return found == replicas.end() ? nullptr : &*found;
@@ -40,7 +41,10 @@ const wire::CatalogReplica* CatalogPartition::find(Uid uid) const {
 
 std::vector<wire::CatalogReplica> CatalogPartition::copies_made() const {
   std::vector<wire::CatalogReplica> all = replicas;
-  if (move && made.contains(move->to.uid)) all.push_back(move->to);
+  if (!move) return all;
+  for (const wire::CatalogReplica& learner : move->learners()) {
+    if (made.contains(learner.uid)) all.push_back(learner);
+  }
   return all;
 }
 
@@ -188,15 +192,6 @@ void Catalog::apply_one(const wire::catalog::SetFeatureLevel& command) {
   feature_level_ = std::max(feature_level_, command.level);
 }
 
-// The store that a newcomer was to come to is gone.
-void Catalog::cancel_lost_moves() {
-  for (const wire::TopicPartition& where : std::set<wire::TopicPartition>(moving_)) {
-    CatalogPartition& partition = *find(where);
-    const wire::CatalogReplica& to = partition.move->to;
-    if (to.uid != Uid{} && is_lost(to)) cancel(where, partition);
-  }
-}
-
 // Proposed from an older state of the catalog, its numbers may be taken by now.
 bool Catalog::has_fresh_numbers(const wire::catalog::CreateTopic::Partition& partition) const {
   return partition.creation >= next_creation_ &&
@@ -312,100 +307,6 @@ void Catalog::unindex(const wire::TopicPartition& where, const CatalogPartition&
   recovering_.erase(where);
 }
 
-// One at a time for a partition.
-void Catalog::apply_one(const wire::catalog::MoveReplica& command) {
-  CatalogPartition* partition = find(command.where);
-  if (!partition || partition->creation != command.creation || !partition->created) return;
-  if (partition->move) return;
-  bool comes = command.to.uid != Uid{};
-  if (comes && (command.to.uid < next_uid_ || is_lost(command.to))) return;
-  if (!comes && partition->replicas.size() < 2) return;
-  bool goes = comes && command.from == Uid{};
-  for (const auto& replica : partition->replicas) {
-    if (replica.uid == command.from) {
-      goes = true;
-    } else if (replica.store == command.to.store) {
-      return;  // one replica a store
-    }
-  }
-  if (!goes) return;
-  partition->move = {command.to, command.from};
-  partition->written_off.erase(CatalogPartition::kMissingEntries);  // that replica may be lost now
-  if (comes) next_uid_ = command.to.uid.plus(1);
-  const bool is_rebuild = partition->on(command.to.broker) != nullptr;
-  const bool is_manual = command.held_until_ms != 0;
-  if (comes && !is_rebuild &&
-      (is_manual || std::ranges::count(partition->assigned, command.to.broker) == 0)) {
-    partition->clear_assignment();
-  }
-  if (comes && !is_rebuild && feature_level() >= kLevelSalvage)
-    partition->is_relocated = !is_manual;
-  partition->held_until_ms = std::max(partition->held_until_ms, command.held_until_ms);
-  note_move(command.where, *partition);
-}
-
-void Catalog::apply_one(const wire::catalog::CancelMove& command) {
-  CatalogPartition* partition = find(command.where);
-  if (!partition || partition->creation != command.creation) return;
-  if (!partition->move || partition->move->to.uid != command.to) return;
-  cancel(command.where, *partition);
-}
-
-// Who was never made cannot be in the group. Others may vote already, needed for a majority even
-// when they are lost: of those the group has to say it.
-void Catalog::cancel(const wire::TopicPartition& where, CatalogPartition& partition) {
-  if (!partition.made.contains(partition.move->to.uid)) return drop_move(where, partition);
-  partition.move->cancelled = true;
-  changes_.partitions.insert(where);
-}
-
-void Catalog::drop_move(const wire::TopicPartition& where, CatalogPartition& partition) {
-  const wire::CatalogReplica newcomer = partition.move->to;
-  partition.move.reset();
-  partition.made.erase(newcomer.uid);
-  doom(where.topic, newcomer);
-  note_move(where, partition);
-}
-
-// The group has the last word on who votes in it; the catalog repeats it, in order.
-void Catalog::apply_one(const wire::GroupMembers& command) {
-  CatalogPartition* partition = find(command.where);
-  if (!partition || partition->creation != command.creation || command.voters.empty()) return;
-  if (command.configuration < partition->configuration) return;
-  if (partition->written_off.erase(CatalogPartition::kMissingEntries) > 0)
-    changes_.partitions.insert(command.where);
-  if (command.reached > partition->offset_floor) {
-    partition->offset_floor = command.reached;
-    changes_.partitions.insert(command.where);
-  }
-  if (command.configuration > partition->configuration) take_voters(command, *partition);
-  const auto& move = partition->move;
-  if (move && move->cancelled && move->to.uid == command.without) {
-    drop_move(command.where, *partition);
-  }
-}
-
-void Catalog::take_voters(const wire::GroupMembers& command, CatalogPartition& partition) {
-  partition.configuration = command.configuration;
-  std::vector<wire::CatalogReplica> before = std::exchange(partition.replicas, command.voters);
-  if (command.where != kCatalogPartition) {
-    for (const auto& replica : before) --replica_counts_[replica.broker];
-    for (const auto& replica : partition.replicas) ++replica_counts_[replica.broker];
-  }
-  for (const auto& replica : before) {
-    if (partition.find(replica.uid) == nullptr) doom(command.where.topic, replica);
-  }
-  partition.adopt_assigned_factor();
-  end_move(command.where.topic, partition);
-  std::erase_if(partition.made, [&](Uid uid) { return partition.find(uid) == nullptr; });
-  if (partition.find(partition.barred) == nullptr) partition.barred = {};
-  std::erase_if(partition.written_off, [&](Uid uid) {
-    const auto& all = partition.replicas;
-    return std::none_of(all.begin(), all.end(), [uid](const auto& one) { return one.uid == uid; });
-  });
-  note_move(command.where, partition);
-}
-
 void Catalog::apply_one(const wire::catalog::WantBroker& command) {
   auto found = brokers_.find(command.broker);
   if (found == brokers_.end()) return;
@@ -497,23 +398,6 @@ const CatalogPartition* Catalog::partition(const wire::TopicPartition& where) co
   return &found->partitions[where.partition];
 }
 
-// Done, or void: who was to go has gone in favour of another, or there are enough without the new
-// one.
-void Catalog::end_move(const TopicId& topic, CatalogPartition& partition) {
-  if (!partition.move) return;
-  const CatalogMove move = *partition.move;
-  auto votes = [&](Uid uid) {
-    return std::any_of(partition.replicas.begin(), partition.replicas.end(),
-                       [&](const auto& replica) { return replica.uid == uid; });
-  };
-  bool done = votes(move.to.uid);
-  bool is_one_more = move.from == Uid{};
-  bool are_enough = partition.copies > 0 && partition.replicas.size() >= partition.copies;
-  if (votes(move.from) || (!done && is_one_more && !are_enough)) return;
-  partition.move.reset();
-  if (!done) doom(topic, move.to);
-}
-
 wire::Wanted Catalog::wanted(BrokerId broker) const {
   auto found = brokers_.find(broker);
   return found == brokers_.end() ? wire::Wanted::kActive : found->second.wanted;
@@ -521,10 +405,9 @@ wire::Wanted Catalog::wanted(BrokerId broker) const {
 
 bool Catalog::names(BrokerId broker) const {
   auto is_named = [broker](const CatalogPartition& partition) {
-    const auto& all = partition.replicas;
-    return (partition.move && partition.move->to.broker == broker) ||
-           std::any_of(all.begin(), all.end(),
-                       [broker](const auto& replica) { return replica.broker == broker; });
+    return partition.on(broker) != nullptr ||
+           (partition.move && std::ranges::count(partition.move->learners(), broker,
+                                                 &wire::CatalogReplica::broker) > 0);
   };
   const auto has_one = [&](const auto& topic) {
     return std::ranges::any_of(topic.second.partitions, is_named);
@@ -547,15 +430,6 @@ CatalogPartition* Catalog::find(const wire::TopicPartition& where) {
   auto found = topics_.find(where.topic);
   if (found == topics_.end() || where.partition >= found->second.partitions.size()) return nullptr;
   return &found->second.partitions[where.partition];
-}
-
-void Catalog::note_move(const wire::TopicPartition& where, const CatalogPartition& partition) {
-  changes_.partitions.insert(where);
-  if (partition.move) {
-    moving_.insert(where);
-  } else {
-    moving_.erase(where);
-  }
 }
 
 void Catalog::doom(const TopicId& topic, const wire::CatalogReplica& replica) {

@@ -25,7 +25,13 @@ struct CatalogMove {
   wire::CatalogReplica to;  ///< uid 0: nobody comes
   Uid from;                 ///< whose place it takes; 0: it comes beside the others
   bool cancelled = false;   ///< over once the group says that the newcomer is no member
+  /// From one replica to three, both learners become voters in one change.
+  std::optional<wire::CatalogReplica> second = {};
   bool operator==(const CatalogMove&) const = default;
+
+  std::vector<wire::CatalogReplica> learners() const;
+  /// Null unless it is one of the learners.
+  const wire::CatalogReplica* learner(Uid uid) const;
 };
 
 struct CatalogPartition {
@@ -53,6 +59,9 @@ struct CatalogPartition {
   /// From feature level 24: the cluster, and not an operator, has made the last move between
   /// brokers.
   bool is_relocated = false;
+  /// From feature level 24: it has the one replica that it was meant to have, and is to get at
+  /// least two more. It takes them together, because two voters stop with either broker.
+  bool is_growing = false;
   bool operator==(const CatalogPartition&) const = default;
 
   /// As `held_until_ms`: it was created on the `assigned` brokers, and is held while it has those.
@@ -61,7 +70,7 @@ struct CatalogPartition {
   void clear_assignment();
   bool awaits_recovery() const { return recovery.step == wire::PartitionRecovery::Step::kPending; }
 
-  /// Every copy there is: `replicas`, and one on its way that may vote already.
+  /// Every copy there is: `replicas`, and the learners that may vote already.
   std::vector<wire::CatalogReplica> copies_made() const;
   /// `replicas`, and also the voters after the move if its learner may be one already.
   std::vector<std::vector<wire::CatalogReplica>> possible_voters() const;
@@ -319,6 +328,9 @@ class Catalog {
   void raise_epoch_base(CatalogTopic& topic, uint64_t planned) const;
   void purge_topic(const TopicId& id);
   void reassign(const wire::Reassignment& item, CatalogPartition& partition);
+  void set_copies(CatalogPartition& partition, uint32_t copies) const;
+  bool accepts_second(const wire::catalog::MoveReplica& command,
+                      const CatalogPartition& partition) const;
   void drop_assignments_to(BrokerId broker);
   CatalogPartition* find(const wire::TopicPartition& where);
   void take_voters(const wire::GroupMembers& command, CatalogPartition& partition);

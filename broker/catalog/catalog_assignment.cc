@@ -49,11 +49,17 @@ void Catalog::apply_one(const wire::catalog::Reassign& command) {
   }
 }
 
+void Catalog::set_copies(CatalogPartition& partition, uint32_t copies) const {
+  partition.is_growing = feature_level_ >= kLevelSalvage && partition.replicas.size() == 1 &&
+                         copies >= 3 && (partition.copies == 1 || partition.is_growing);
+  partition.copies = copies;
+}
+
 void Catalog::reassign(const wire::Reassignment& item, CatalogPartition& partition) {
   using Action = wire::Reassignment::Action;
   const auto is_known = [this](BrokerId broker) { return brokers_.contains(broker); };
   if (item.action == Action::kSetCopies && item.copies > 0) {
-    partition.copies = item.copies;
+    set_copies(partition, item.copies);
     partition.clear_assignment();
     return;
   }
@@ -67,8 +73,10 @@ void Catalog::reassign(const wire::Reassignment& item, CatalogPartition& partiti
     return;
   }
   // A learner on a broker that is no longer wanted would only delay the next step.
-  if (partition.is_relocating() &&
-      std::ranges::count(partition.assigned, partition.move->to.broker) == 0)
+  const auto is_unwanted = [&](const wire::CatalogReplica& learner) {
+    return std::ranges::count(partition.assigned, learner.broker) == 0;
+  };
+  if (partition.is_relocating() && std::ranges::any_of(partition.move->learners(), is_unwanted))
     cancel(item.where, partition);
 }
 

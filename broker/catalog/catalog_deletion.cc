@@ -75,7 +75,7 @@ void Catalog::purge_topic(const TopicId& id) {
   for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
     const CatalogPartition& partition = topic.partitions[number];
     for (const auto& replica : partition.replicas) doom(id, replica);
-    if (partition.move) doom(id, partition.move->to);
+    for (const auto& learner : partition.move.value_or(CatalogMove{}).learners()) doom(id, learner);
     changes_.partitions.insert({id, number});
     changes_.ended_groups.push_back(partition.group);
   }

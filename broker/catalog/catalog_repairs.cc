@@ -17,7 +17,7 @@ void Catalog::apply_one(const wire::catalog::GrowPartitions& command) {
     if (partition == nullptr || !partition->assigned.empty() || copies <= partition->copies ||
         copies > topics_.at(where.topic).wanted_replicas)
       continue;
-    partition->copies = copies;
+    set_copies(*partition, copies);
     changes_.partitions.insert(where);
     grown.insert(where.topic);
   }

@@ -88,6 +88,7 @@ wire::catalog::PartitionRow row_of(const wire::TopicPartition& where,
                                   {}};
   if (const auto& move = partition.move) {
     row.comes = move->to, row.goes = move->from, row.cancelled = move->cancelled;
+    row.second = move->second;
   }
   row.copies = partition.copies;
   row.deleted_below = partition.deleted_below;
@@ -96,6 +97,7 @@ wire::catalog::PartitionRow row_of(const wire::TopicPartition& where,
   row.barred = partition.barred;
   row.offset_floor = partition.offset_floor;
   row.is_relocated = partition.is_relocated;
+  row.is_growing = partition.is_growing;
   if (partition.recovery != wire::PartitionRecovery{}) row.recovery = partition.recovery;
   row.written_off = {partition.written_off.begin(), partition.written_off.end()};
   return row;
@@ -131,7 +133,7 @@ class Reader {
                                row.created,
                                row.configuration,
                                {}};
-    if (row.comes) partition.move = {*row.comes, row.goes, row.cancelled};
+    if (row.comes) partition.move = {*row.comes, row.goes, row.cancelled, row.second};
     partition.copies = row.copies;
     partition.deleted_below = row.deleted_below;
     partition.assigned = std::move(row.assigned);
@@ -139,6 +141,7 @@ class Reader {
     partition.barred = row.barred;
     partition.offset_floor = row.offset_floor;
     partition.is_relocated = row.is_relocated;
+    partition.is_growing = row.is_growing;
     partition.recovery = row.recovery.value_or(wire::PartitionRecovery{});
     partition.written_off = {row.written_off.begin(), row.written_off.end()};
     wire::TopicPartition where{row.topic, row.number};

@@ -70,21 +70,25 @@ std::vector<wire::GroupMembers> GroupChanges::step() {
 void GroupChanges::advance(Replica& replica, const CatalogPartition& partition) {
   const CatalogMove& move = *partition.move;
   const raft::Membership& now = replica.group->membership();
-  std::vector<raft::Member> voters = without(now.voters, move.from);
-  if (move.to.uid != Uid{}) {
-    if (!partition.made.contains(move.to.uid)) return;
-    bool votes = has(now.voters, move.to.uid);  // after a loss it counted with the others
+  std::vector<raft::Member> voters = without(now.voters, move.from), learners;
+  bool has_new_learner = false, are_all_ready = true;
+  for (const wire::CatalogReplica& learner : move.learners()) {
+    const bool is_made = partition.made.contains(learner.uid);
+    if (is_made && has(now.voters, learner.uid)) continue;  // it has voted in a forced election
     // Neither the copy nor the learner's promotion goes ahead without reserved space.
-    if (!votes &&
-        purpose_of_copy(catalog_, health_, {replica.spec.topic, replica.spec.partition}, move.from,
-                        move.to.broker) &&
-        reservation_of(health_, move.to.broker, move.to.uid, false) != Reservation::kGranted)
-      return;
-    if (!votes && !has(now.learners, move.to.uid)) {
-      return change(replica, now.voters, {member_of(move.to)});
-    }
-    if (!votes) voters.push_back(member_of(move.to));
+    const bool is_ready =
+        is_made &&
+        (!purpose_of_copy(catalog_, health_, {replica.spec.topic, replica.spec.partition},
+                          move.from, learner.broker) ||
+         reservation_of(health_, learner.broker, learner.uid, false) == Reservation::kGranted);
+    const bool is_member = has(now.learners, learner.uid);
+    if (is_ready || is_member) learners.push_back(member_of(learner));
+    has_new_learner |= is_ready && !is_member;
+    are_all_ready &= is_ready;
   }
+  if (has_new_learner) return change(replica, now.voters, std::move(learners));
+  if (!are_all_ready) return;
+  voters.insert(voters.end(), learners.begin(), learners.end());
   if (removals_.may_remove(replica, partition)) change(replica, std::move(voters), {});
 }
 

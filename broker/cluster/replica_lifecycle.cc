@@ -1,6 +1,7 @@
 // The local replicas made to match the catalog.
 #include "broker/cluster/replica_lifecycle.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -134,7 +135,7 @@ void ReplicaLifecycle::reconcile_partition(const wire::TopicPartition& where,
     note_state(replica.uid, partition);
   };
   for (const auto& replica : partition.replicas) look_at(replica);
-  if (partition.move) look_at(partition.move->to);
+  if (partition.move) std::ranges::for_each(partition.move->learners(), look_at);
   replicas_.note_catalog_change(partition.group);
 }
 
@@ -172,7 +173,7 @@ void ReplicaLifecycle::reconcile_replica(const store::ReplicaSpec& spec,
                                          const CatalogPartition& partition) {
   const auto& local = store_.replicas();
   auto found = local.find(spec.uid);
-  bool comes = partition.move && partition.move->to.uid == spec.uid;
+  bool comes = partition.move && partition.move->learner(spec.uid) != nullptr;
   bool was_made = partition.made.contains(spec.uid);
   bool may_speak = comes ? was_made : partition.created;
   if (found == local.end()) {
@@ -193,7 +194,7 @@ void ReplicaLifecycle::make_replica(const store::ReplicaSpec& spec,
                                     const CatalogPartition& partition) {
   wire::Configuration configuration;
   configuration.voters = partition.replicas;
-  if (partition.move) configuration.learners = {partition.move->to};
+  if (partition.move) configuration.learners = partition.move->learners();
   store_.make(spec, wire::encode(configuration));
   made_in_[spec.uid] = store_.gathering();
   watched_.insert(spec.uid);

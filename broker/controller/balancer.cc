@@ -206,7 +206,7 @@ void Balancer::start_moves() {
   std::map<BrokerId, uint32_t> incoming, outgoing;
   for (const wire::TopicPartition& where : catalog_.moving()) {
     const CatalogPartition& partition = *catalog_.partition(where);
-    ++incoming[partition.move->to.broker];
+    for (const auto& learner : partition.move->learners()) ++incoming[learner.broker];
     const wire::CatalogReplica* source = partition.find(partition.move->from);
     if (source) ++outgoing[source->broker];
   }

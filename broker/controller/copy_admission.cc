@@ -31,10 +31,10 @@ void CopyAdmission::note_waiting(const wire::TopicPartition& where, Uid from, Br
   if (is_new && !backoffs_.contains({where, to})) report(where, from, to);
 }
 
-bool CopyAdmission::take_refusal(const wire::TopicPartition& where) {
-  const auto& [to, from, is_cancelled] = *catalog_.partition(where)->move;
+bool CopyAdmission::take_refusal(const wire::TopicPartition& where, Uid from,
+                                 const wire::CatalogReplica& to) {
   const wire::SpaceReport* space = health_.space(to.broker);
-  if (is_cancelled || space == nullptr || !health_.is_reachable(to.broker) ||
+  if (space == nullptr || !health_.is_reachable(to.broker) ||
       reservation_of(health_, to.broker, to.uid, false) != Reservation::kRefused)
     return false;
   Backoff& backoff = backoffs_[{where, to.broker}];

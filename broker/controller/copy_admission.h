@@ -23,7 +23,7 @@ class CopyAdmission {
   void note_waiting(const wire::TopicPartition& where, Uid from, BrokerId to);
   /// The target of the partition's running move has no room for it. If so, the caller must cancel
   /// the move, and the next attempt on that broker waits longer than the last.
-  bool take_refusal(const wire::TopicPartition& where);
+  bool take_refusal(const wire::TopicPartition& where, Uid from, const wire::CatalogReplica& to);
   /// Forgets the partitions that no longer wait. Call it once a second.
   void expire();
   size_t waiting() const { return waiting_.size(); }

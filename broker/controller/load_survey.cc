@@ -161,7 +161,7 @@ void LoadSurvey::add_other_bytes(ClusterLoad& load) const {
   std::set<BrokerId> moving;
   for (const wire::TopicPartition& where : catalog_.moving()) {
     const CatalogPartition& partition = *catalog_.partition(where);
-    moving.insert(partition.move->to.broker);
+    for (const auto& learner : partition.move->learners()) moving.insert(learner.broker);
     if (const auto* source = partition.find(partition.move->from)) moving.insert(source->broker);
   }
   for (ClusterLoad::Broker& broker : load.brokers) {
@@ -186,6 +186,7 @@ void LoadSurvey::add_partition(ClusterLoad& load, const wire::TopicPartition& wh
     is_rebuilding |= catalog_.is_lost(replica) || !health_.is_reachable(replica.broker);
   }
   if (move) add_replica(move->to.broker);
+  if (move != nullptr && move->second) add_replica(move->second->broker);
   const wire::LeaderNotice* leader = locator_.leader_of(partition.group);
   const bool is_free = leader && is_free_to_change(partition);
   findings_.held += is_held(partition) ? 1 : 0;

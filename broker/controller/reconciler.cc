@@ -28,16 +28,6 @@ bool is_gone(const Catalog& catalog, const wire::CatalogReplica& replica,
   return catalog.is_lost(replica) || !partition.made.contains(replica.uid);
 }
 
-/// It may vote already, and the catalog not know it.
-bool may_be_new_voter(const StoreId& store, const CatalogPartition& partition) {
-  const auto& move = partition.move;
-  return move && move->to.store == store && partition.made.contains(move->to.uid);
-}
-
-bool has_voter_on(const StoreId& store, const CatalogPartition& partition) {
-  return std::ranges::count(partition.replicas, store, &wire::CatalogReplica::store) > 0;
-}
-
 class Planner {
  public:
   Planner(const Catalog& catalog, const View& view) : catalog_(catalog), view_(view) {}
@@ -46,7 +36,7 @@ class Planner {
   void count(const CatalogPartition& partition) {
     const wire::CatalogReplica& to = partition.move->to;
     if (!partition.move->cancelled && alive(to.broker) && can_change(partition)) {
-      ++under_way_[to.broker];
+      for (const auto& learner : partition.move->learners()) ++under_way_[learner.broker];
       const wire::CatalogReplica* from = partition.find(partition.move->from);
       if (from && view_.is_failing(from->broker)) evacuated_ = from->broker;
     }
@@ -54,7 +44,7 @@ class Planner {
 
   /// There is a majority to agree on other members.
   bool can_change(const CatalogPartition& partition) const {
-    return healthy(partition) >= majority(partition);
+    return view_.has_majority(catalog_, partition);
   }
 
   void look_at(const wire::TopicPartition& where, const CatalogPartition& partition) {
@@ -80,6 +70,8 @@ class Planner {
     if (!is_whole) return;
     if (where == kCatalogPartition) {
       grow(spare, partition);
+    } else if (partition.is_growing && partition.copies >= 3) {
+      wish_pair(spare, where, partition, free_for(where, partition, Uid{}));
     } else if (partition.replicas.size() < partition.copies) {
       wish_elsewhere(spare, where, partition, Uid{});
     } else if (exposed != nullptr) {
@@ -100,15 +92,6 @@ class Planner {
     });
   }
 
-  bool is_well_without(const StoreId& store, const CatalogPartition& partition) const {
-    const auto& all = partition.replicas;
-    if (may_be_new_voter(store, partition)) return false;
-    auto whole = std::count_if(all.begin(), all.end(), [&](const auto& replica) {
-      return is_healthy(replica, partition) && !view_.is_damaged(replica);
-    });
-    return !has_voter_on(store, partition) || static_cast<size_t>(whole) >= majority(partition);
-  }
-
   std::vector<wire::catalog::MoveReplica> take(size_t most) {
     std::stable_sort(wishes_.begin(), wishes_.end(),
                      [](const Wish& a, const Wish& b) { return a.spare < b.spare; });
@@ -122,10 +105,15 @@ class Planner {
       if (wish.move.to.broker != BrokerId{}) {
         size_t& coming = under_way_[wish.move.to.broker];
         // A throttled reassignment can take days, so it leaves places for rebuilds.
-        if (coming >= (wish.is_reassignment ? most - most / 4 : most)) continue;
+        const size_t limit = wish.is_reassignment ? most - most / 4 : most;
+        auto& second = wish.move.second;
+        if (coming >= limit || (second && under_way_[second->broker] >= limit)) continue;
         ++coming;
-        wish.move.to.uid = uid;
-        uid = uid.plus(1);
+        wish.move.to.uid = std::exchange(uid, uid.plus(1));
+        if (second) {
+          ++under_way_[second->broker];
+          second->uid = std::exchange(uid, uid.plus(1));
+        }
       }
       moves.push_back(std::move(wish.move));
     }
@@ -241,6 +229,16 @@ class Planner {
       if (std::ranges::count(partition.assigned, replica.broker) > 0) continue;
       if (!surplus || !is_intact(replica, partition)) surplus = &replica;
     }
+    if (surplus == nullptr && partition.copies == 1 && partition.assigned.size() >= 3 &&
+        may_add_pair(partition)) {
+      std::vector<BrokerId> targets = partition.assigned;
+      std::erase_if(targets, [&](BrokerId broker) {
+        return partition.on(broker) != nullptr ||
+               !view_.can_take(catalog_, broker, ReplicaPurpose::kReplacement);
+      });
+      if (wish_pair(spare, where, partition, targets)) wishes_.back().is_reassignment = true;
+      return;
+    }
     bool is_complete = true;
     for (const BrokerId broker : partition.assigned) {
       if (partition.on(broker)) continue;
@@ -295,7 +293,7 @@ class Planner {
     return !is_gone(catalog_, replica, partition);
   }
   bool is_healthy(const wire::CatalogReplica& replica, const CatalogPartition& partition) const {
-    return is_there(replica, partition) && alive(replica.broker) && !view_.is_faulty(replica);
+    return view_.is_healthy(catalog_, replica, partition);
   }
 
   /// Of several that are not there, one whose broker can take another.
@@ -370,17 +368,52 @@ class Planner {
       return false;
     }
     if (load_.empty()) count_replicas();
-    const BrokerId to = std::ranges::min(free, {}, [&](BrokerId broker) {
-      return std::tuple(in_rack(partition, broker, from), view_.is_slow(broker), load_[broker]);
-    });
+    const BrokerId to = best_of(free, partition, from);
     if (where != kCatalogPartition) ++load_[to];
     return wish(spare, where, partition, from, to);
+  }
+
+  bool may_add_pair(const CatalogPartition& partition) const {
+    return partition.replicas.size() == 1 && catalog_.feature_level() >= kLevelSalvage;
+  }
+
+  /// Takes a partition from one voter to three. False unless it fits on two of the `free` brokers.
+  bool wish_pair(size_t spare, const wire::TopicPartition& where, const CatalogPartition& partition,
+                 std::vector<BrokerId> free) {
+    const auto lacks_room = [&](BrokerId broker) { return !view_.fits(where, Uid{}, broker); };
+    const auto full = std::ranges::find_if(free, lacks_room);
+    const BrokerId first_full = full == free.end() ? BrokerId{} : *full;
+    std::erase_if(free, lacks_room);
+    if (free.size() < 2) {
+      if (first_full != BrokerId{}) view_.on_no_room(where, Uid{}, first_full);
+      return false;
+    }
+    if (load_.empty()) count_replicas();
+    CatalogPartition grown = partition;
+    for (int added = 0; added < 2; ++added) {
+      const BrokerId to = best_of(free, grown, Uid{});
+      std::erase(free, to);
+      if (where != kCatalogPartition) ++load_[to];
+      // Its ID only has to differ from 0, which stands for no replica.
+      grown.replicas.push_back({catalog_.next_uid(), to, catalog_.brokers().at(to).address.store});
+    }
+    wishes_.push_back(
+        {spare, {where, partition.creation, Uid{}, grown.replicas[1], 0, grown.replicas[2]}});
+    return true;
+  }
+
+  BrokerId best_of(const std::vector<BrokerId>& free, const CatalogPartition& partition, Uid from) {
+    return std::ranges::min(free, {}, [&](BrokerId broker) {
+      return std::tuple(in_rack(partition, broker, from), view_.is_slow(broker), load_[broker]);
+    });
   }
 
   void count_replicas() {
     for (const auto& [id, broker] : catalog_.brokers()) load_[id] = catalog_.replica_count(id);
     for (const wire::TopicPartition& where : catalog_.moving()) {
-      if (where != kCatalogPartition) ++load_[catalog_.partition(where)->move->to.broker];
+      if (where == kCatalogPartition) continue;
+      for (const auto& learner : catalog_.partition(where)->move->learners())
+        ++load_[learner.broker];
     }
   }
 
@@ -395,6 +428,10 @@ class Planner {
     // An even number of voters endures no more losses than one less: not for long.
     size_t needed = own.replicas.size() % 2 == 1 ? 2 : 1;
     if (free.size() < needed) return;
+    if (may_add_pair(own)) {
+      wish_pair(spare, kCatalogPartition, own, free);
+      return;
+    }
     wish(spare, kCatalogPartition, own, Uid{}, std::ranges::min(free, {}, [&](BrokerId broker) {
            return std::pair(view_.is_slow(broker), in_rack(own, broker, Uid{}));
          }));
@@ -409,22 +446,24 @@ class Planner {
   BrokerId evacuated_;  ///< only one broker is at a time
 };
 
-using Look = std::function<void(const wire::TopicPartition&, const CatalogPartition&)>;
-void look_at_all(const Catalog& catalog, const Look& look) {
-  if (const auto* own = catalog.partition(kCatalogPartition)) look(kCatalogPartition, *own);
-  for (const auto& [id, topic] : catalog.topics()) {
-    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
-      look({id, number}, topic.partitions[number]);
-    }
-  }
+}  // namespace
+
+bool View::is_healthy(const Catalog& catalog, const wire::CatalogReplica& replica,
+                      const CatalogPartition& partition) const {
+  return !is_gone(catalog, replica, partition) && presence(replica.broker) == Presence::kAlive &&
+         !is_faulty(replica);
 }
 
-}  // namespace
+bool View::has_majority(const Catalog& catalog, const CatalogPartition& partition) const {
+  const auto healthy = std::ranges::count_if(
+      partition.replicas, [&](const auto& one) { return is_healthy(catalog, one, partition); });
+  return 2 * healthy > std::ssize(partition.replicas);
+}
 
 bool View::is_sound(const Catalog& catalog, const wire::CatalogReplica& replica,
                     const CatalogPartition& partition) const {
-  return !is_gone(catalog, replica, partition) && presence(replica.broker) == Presence::kAlive &&
-         !is_faulty(replica) && !is_damaged(replica) && is_in_sync(replica, partition);
+  return is_healthy(catalog, replica, partition) && !is_damaged(replica) &&
+         is_in_sync(replica, partition);
 }
 
 bool View::can_take(const Catalog& catalog, BrokerId broker, ReplicaPurpose purpose) const {
@@ -483,22 +522,22 @@ bool is_short(const Catalog& catalog, const wire::TopicPartition& where) {
 std::vector<wire::catalog::CancelMove> plan_retreats(const Catalog& catalog, const View& view) {
   std::map<BrokerId, wire::catalog::CancelMove> latest;
   std::set<BrokerId> waits;  // for one that is going already
-  const Planner planner(catalog, view);
   for (const auto& where : catalog.moving()) {
     const CatalogPartition& partition = *catalog.partition(where);
-    const auto& [to, from, cancelled] = *partition.move;
-    const wire::CatalogReplica* goes = partition.find(from);
-    bool is_beside = goes && goes->broker == to.broker;
-    bool takes_a_lost_place = is_beside && is_gone(catalog, *goes, partition);
-    bool needs_little = is_beside || !goes || is_short(catalog, where);
-    bool fits = needs_little ? view.has_room(to.broker) : !view.is_crowded(to.broker);
-    if (to.uid == Uid{} || takes_a_lost_place || fits) continue;
-    if (cancelled) {
-      if (planner.can_change(partition)) waits.insert(to.broker);
-      continue;
+    const wire::CatalogReplica* goes = partition.find(partition.move->from);
+    for (const wire::CatalogReplica& to : partition.move->learners()) {
+      bool is_beside = goes && goes->broker == to.broker;
+      bool takes_a_lost_place = is_beside && is_gone(catalog, *goes, partition);
+      bool needs_little = is_beside || !goes || is_short(catalog, where);
+      bool fits = needs_little ? view.has_room(to.broker) : !view.is_crowded(to.broker);
+      if (takes_a_lost_place || fits) continue;
+      if (partition.move->cancelled) {
+        if (view.has_majority(catalog, partition)) waits.insert(to.broker);
+        continue;
+      }
+      wire::catalog::CancelMove& last = latest[to.broker];
+      if (last.to < to.uid) last = {where, partition.creation, to.uid};
     }
-    wire::catalog::CancelMove& last = latest[to.broker];
-    if (last.to < to.uid) last = {where, partition.creation, to.uid};
   }
   std::vector<wire::catalog::CancelMove> retreats;
   for (const auto& [broker, move] : latest) {
@@ -517,44 +556,6 @@ std::vector<wire::catalog::CancelMove> plan_cancels_for_rebuilds(const Catalog& 
       cancels.push_back({where, partition.creation, partition.move->to.uid});
   }
   return cancels;
-}
-
-bool can_spare(const Catalog& catalog, const View& view, const StoreId& store) {
-  Planner planner(catalog, view);
-  bool all = true;
-  look_at_all(catalog, [&](const auto&, const auto& partition) {
-    all &= planner.is_well_without(store, partition);
-  });
-  return all;
-}
-
-bool votes_anywhere(const Catalog& catalog, const StoreId& store) {
-  bool votes = false;
-  look_at_all(catalog,
-              [&](const auto&, const auto& partition) { votes |= has_voter_on(store, partition); });
-  return votes;
-}
-
-bool is_needed_for_a_majority(const Catalog& catalog, const View& view, const StoreId& store) {
-  const Planner planner(catalog, view);
-  bool is_needed = false;
-  look_at_all(catalog, [&](const auto&, const auto& partition) {
-    is_needed |= has_voter_on(store, partition) && !planner.can_change(partition);
-  });
-  return is_needed;
-}
-
-std::optional<size_t> partitions_left_offline(const Catalog& catalog, const View& view,
-                                              const StoreId& store) {
-  const Planner planner(catalog, view);
-  size_t offline = 0;
-  bool must_stay = false;
-  look_at_all(catalog, [&](const auto& where, const auto& partition) {
-    if (planner.is_well_without(store, partition)) return;
-    ++offline;
-    must_stay |= where == kCatalogPartition || may_be_new_voter(store, partition);
-  });
-  return must_stay ? std::nullopt : std::optional(offline);
 }
 
 }  // namespace strandlog::broker

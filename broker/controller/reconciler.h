@@ -60,6 +60,11 @@ struct View {
   /// Is called for a topic's partition that has a replica in a critical rack; see RackExposure.
   std::function<void(const wire::TopicPartition&)> on_exposed = [](const auto&) {};
 
+  /// Its broker is alive, and it is in service.
+  bool is_healthy(const Catalog& catalog, const wire::CatalogReplica& replica,
+                  const CatalogPartition& partition) const;
+  /// Of healthy replicas, which can agree on other members.
+  bool has_majority(const Catalog& catalog, const CatalogPartition& partition) const;
   /// Its broker is alive, and it is in service, in sync and without corrupt entries.
   bool is_sound(const Catalog& catalog, const wire::CatalogReplica& replica,
                 const CatalogPartition& partition) const;
@@ -84,7 +89,8 @@ struct PlanCursor {
 /// that went on with fewer than it should have; and for the catalog's group a voter more while it
 /// has fewer than the cluster's size asks for (1, 3 from three brokers on, 5 from five), and one
 /// less when it leaves and every other broker has one. A reassignment, or a lower replication
-/// factor, takes one step at a time. A new replica prefers a rack that has none, and goes to
+/// factor, takes one step at a time, except from one replica to three.
+/// A new replica prefers a rack that has none, and goes to
 /// another broker if it does not fit on its own. None for a
 /// partition without a live majority: nobody could take it in. To each broker come at most `most`
 /// moves at a time, not counting those that cannot end now.
@@ -112,18 +118,5 @@ std::vector<wire::catalog::CancelMove> plan_retreats(const Catalog& catalog, con
 /// rebuilt. A partition has one move at a time, and the rebuild is more urgent.
 std::vector<wire::catalog::CancelMove> plan_cancels_for_rebuilds(const Catalog& catalog,
                                                                  const View& view);
-
-/// Whether every partition with a replica on this store, which nobody speaks for, has a majority
-/// that is well without it.
-bool can_spare(const Catalog& catalog, const View& view, const StoreId& store);
-
-bool votes_anywhere(const Catalog& catalog, const StoreId& store);
-/// Whether a partition without a majority has a replica on this store.
-bool is_needed_for_a_majority(const Catalog& catalog, const View& view, const StoreId& store);
-
-/// For a stale store: how many partitions have no such majority, and must stay offline if it is
-/// quarantined. Nothing if it has to stay: the catalog needs it, or it may be a new voter.
-std::optional<size_t> partitions_left_offline(const Catalog& catalog, const View& view,
-                                              const StoreId& store);
 
 }  // namespace strandlog::broker

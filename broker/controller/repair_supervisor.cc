@@ -6,6 +6,7 @@
 #include "broker/catalog/internal_replicas.h"
 #include "broker/controller/growth.h"
 #include "broker/controller/rack_exposure.h"
+#include "broker/controller/store_needs.h"
 
 namespace strandlog::broker {
 namespace {

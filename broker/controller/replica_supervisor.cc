@@ -119,17 +119,25 @@ bool ReplicaSupervisor::is_unsafe_removal(const CatalogPartition& partition) con
   return is_intact_going && has_failure;
 }
 
+bool ReplicaSupervisor::cannot_catch_up(const wire::CatalogReplica& learner) const {
+  const Presence presence = presence_of(learner.broker);
+  const bool leaves = catalog_.wanted(learner.broker) == wire::Wanted::kLeaving;
+  return catalog_.is_lost(learner) || health_.is_faulty(learner) || is_failing(learner.broker) ||
+         presence == Presence::kGone || (presence == Presence::kAway && leaves);
+}
+
 // A learner that is out of service, or whose broker does not come back or is to leave, holds up
 // its partition.
 void ReplicaSupervisor::cancel_hopeless_moves() {
   for (const wire::TopicPartition& where : catalog_.moving()) {
     const CatalogPartition& partition = *catalog_.partition(where);
     const wire::CatalogReplica& to = partition.move->to;
-    Presence presence = presence_of(to.broker);
-    bool leaves = catalog_.wanted(to.broker) == wire::Wanted::kLeaving;
-    bool is_hopeless = catalog_.is_lost(to) || health_.is_faulty(to) || is_failing(to.broker) ||
-                       presence == Presence::kGone || (presence == Presence::kAway && leaves);
-    if (to.uid == Uid{}) is_hopeless = where != kCatalogPartition && is_unsafe_removal(partition);
+    const std::vector<wire::CatalogReplica> learners = partition.move->learners();
+    const auto failed =
+        std::ranges::find_if(learners, [this](const auto& one) { return cannot_catch_up(one); });
+    const bool is_hopeless = learners.empty()
+                                 ? where != kCatalogPartition && is_unsafe_removal(partition)
+                                 : failed != learners.end();
     if (partition.move->cancelled || !is_hopeless) continue;
     const Uid learner_or_leaver = to.uid == Uid{} ? partition.move->from : to.uid;
     const bool is_new =
@@ -137,7 +145,8 @@ void ReplicaSupervisor::cancel_hopeless_moves() {
                              wire::catalog::CancelMove{where, partition.creation, to.uid});
     if (is_new) {
       reporter_.tell(events::kMoveFailed,
-                     {kv("broker", to.broker), kv("partition", name_of(catalog_, where))});
+                     {kv("broker", learners.empty() ? BrokerId{} : failed->broker),
+                      kv("partition", name_of(catalog_, where))});
     }
   }
 }
@@ -147,18 +156,20 @@ void ReplicaSupervisor::make_room() {
   std::set<Uid> newcomers;
   for (const wire::TopicPartition& where : catalog_.moving()) {
     const CatalogMove& move = *catalog_.partition(where)->move;
-    if (!move.cancelled) newcomers.insert(move.to.uid);
-    if (room_.take_refusal(where)) {
+    if (move.cancelled) continue;
+    for (const wire::CatalogReplica& to : move.learners()) {
+      newcomers.insert(to.uid);
+      if (!room_.take_refusal(where, move.from, to)) continue;
       writer_.propose_once(
-          "cancel " + std::to_string(move.to.uid.value),
-          wire::catalog::CancelMove{where, catalog_.partition(where)->creation, move.to.uid});
+          "cancel " + std::to_string(to.uid.value),
+          wire::catalog::CancelMove{where, catalog_.partition(where)->creation, to.uid});
     }
   }
   room_.expire();
   refusals_.look(turn_.now, newcomers);
   const int64_t news_ms = config_.retention_check_ms + kFullIsOldMs;
   for (const auto& retreat : plan_retreats(catalog_, view())) {
-    BrokerId broker = catalog_.partition(retreat.where)->move->to.broker;
+    BrokerId broker = catalog_.partition(retreat.where)->find(retreat.to)->broker;
     if (refusals_.is_recent(turn_.now, broker, news_ms)) continue;
     refusals_.add(turn_.now, retreat.to, broker);
     reporter_.tell(events::kMoveWithoutRoom,
@@ -184,7 +195,8 @@ Uid ReplicaSupervisor::move_replicas() {
       const auto repair = reasons.find(move.where);
       report_move(move, repair == reasons.end() ? nullptr : &repair->second);
     }
-    next = std::max(next, move.to.uid.plus(1));  // nobody comes where there are too many
+    // Nobody comes where there are too many.
+    next = std::max(next, move.second.value_or(move.to).uid.plus(1));
   }
   return next;
 }
@@ -194,6 +206,7 @@ void ReplicaSupervisor::report_move(const wire::catalog::MoveReplica& move, cons
   std::vector<LogField> fields = {kv("partition", name_of(catalog_, move.where)),
                                   kv("broker", move.to.broker), kv("uid", move.to.uid),
                                   kv("instead_of", move.from)};
+  if (move.second) fields.push_back(kv("second_broker", move.second->broker));
   if (repair != nullptr) {
     fields.push_back(kv("by", "repair " + std::string(repair->kind)));
     if (repair->kind != repairs::kEvacuation ||

@@ -61,6 +61,7 @@ class ReplicaSupervisor {
   Uid move_replicas();
   void report_move(const wire::catalog::MoveReplica& move, const Repair* repair);
   bool is_unsafe_removal(const CatalogPartition& partition) const;
+  bool cannot_catch_up(const wire::CatalogReplica& learner) const;
   void cancel_hopeless_moves();
   void make_room();
   bool is_stuck(const CatalogPartition& partition) const;

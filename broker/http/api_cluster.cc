@@ -55,6 +55,7 @@ struct Rebuild {
   const Metadata::Partition* partition;
   BrokerId from, to;
   bool is_running;
+  Uid learner = {};
 };
 
 void add_rebuilds(const Metadata::Topic& topic, const Metadata::Partition& partition,
@@ -68,7 +69,9 @@ void add_rebuilds(const Metadata::Topic& topic, const Metadata::Partition& parti
       rebuilds.push_back({&topic, &partition, replica.broker, replica.broker, false});
     }
   }
-  if (move) rebuilds.push_back({&topic, &partition, source, move->to, true});
+  if (move) rebuilds.push_back({&topic, &partition, source, move->to, true, move->uid});
+  if (move && move->second_uid != Uid{})
+    rebuilds.push_back({&topic, &partition, source, move->second_to, true, move->second_uid});
 }
 
 Json rebuild_json(const Rebuild& rebuild, const PartitionDetails& details) {
@@ -82,7 +85,7 @@ Json rebuild_json(const Rebuild& rebuild, const PartitionDetails& details) {
     total = log->second.bytes;
     copied = 0;
     for (const auto& replica : log->second.replicas) {
-      if (rebuild.is_running && replica.uid == rebuild.partition->move->uid)
+      if (rebuild.is_running && replica.uid == rebuild.learner)
         copied = std::min(replica.bytes, log->second.bytes);
     }
   }

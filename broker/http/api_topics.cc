@@ -67,7 +67,8 @@ Json replicas_json(const Metadata& metadata, const Metadata::Partition& partitio
     return list;
   }
   for (const auto& replica : log->replicas) {
-    const bool is_learner = partition.move && partition.move->uid == replica.uid;
+    const bool is_learner = partition.move && (partition.move->uid == replica.uid ||
+                                               partition.move->second_uid == replica.uid);
     list.push_back(
         {{"broker", replica.broker.value},
          {"state", is_learner ? "learner" : kConditions.at(static_cast<size_t>(replica.condition))},

@@ -197,7 +197,7 @@ bool Retention::is_compacted_topic(const Replica& replica) const {
 bool Retention::is_newcomer(const Replica& replica) const {
   if (replica.group && !replica.group->membership().is_voter(replica.spec.uid)) return true;
   const auto* partition = catalog_.partition({replica.spec.topic, replica.spec.partition});
-  return partition && partition->move && partition->move->to.uid == replica.spec.uid;
+  return partition && partition->move && partition->move->learner(replica.spec.uid) != nullptr;
 }
 
 // Retention deletes whole segments and never the newest, so a log must have several within its

@@ -108,13 +108,14 @@ std::vector<wire::SpaceClaim> SpaceAccount::own_claims() {
   for (const wire::TopicPartition& where : catalog_.moving()) {
     if (claims.size() >= kMaxOwnClaims) break;
     const CatalogPartition& partition = *catalog_.partition(where);
-    const auto& [to, from, is_cancelled] = *partition.move;
+    const CatalogMove& move = *partition.move;
     const Replica* leader = replicas_.find(partition.group);
-    if (is_cancelled || to.uid == Uid{} || leader == nullptr || !leader->leads() ||
-        leader->group->membership().is_voter(to.uid))
-      continue;
-    if (const auto purpose = purpose_of_copy(catalog_, health_, where, from, to.broker))
-      claims.push_back({to.broker, to.uid, *purpose, leader->stored->bytes});
+    if (move.cancelled || leader == nullptr || !leader->leads()) continue;
+    for (const wire::CatalogReplica& to : move.learners()) {
+      if (leader->group->membership().is_voter(to.uid)) continue;
+      if (const auto purpose = purpose_of_copy(catalog_, health_, where, move.from, to.broker))
+        claims.push_back({to.broker, to.uid, *purpose, leader->stored->bytes});
+    }
   }
   return claims;
 }

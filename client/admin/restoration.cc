@@ -18,8 +18,8 @@ const wire::MetadataAnswer::Broker* find(const wire::MetadataAnswer& metadata, B
   return found == all.end() ? nullptr : &*found;
 }
 
-std::string move_state(const wire::MetadataAnswer& metadata, const Partition& partition) {
-  const auto& move = *partition.move;
+std::string move_state(const wire::MetadataAnswer& metadata, const Partition& partition,
+                       const wire::MetadataAnswer::Move& move) {
   if (!has_majority(metadata, partition)) return "no_majority";
   if (move.cancelled) return "cancelled";
   if (move.to == BrokerId{}) return "leaving";
@@ -28,7 +28,8 @@ std::string move_state(const wire::MetadataAnswer& metadata, const Partition& pa
 }
 
 /// Why nobody takes another replica of it; empty: somebody does.
-std::string why_nobody(const wire::MetadataAnswer& metadata, const Partition& partition) {
+std::string why_nobody(const wire::MetadataAnswer& metadata, const Partition& partition,
+                       int needed = 1) {
   std::string why = "no_broker";
   for (const auto& broker : metadata.brokers) {
     const auto& all = partition.replicas;
@@ -41,7 +42,7 @@ std::string why_nobody(const wire::MetadataAnswer& metadata, const Partition& pa
                                                .is_stalled = broker.is_stalled,
                                                .is_crowded = broker.crowded},
                                               ReplicaPurpose::kReplacement);
-    if (refusal == ReplicaRefusal::kNone) return "";
+    if (refusal == ReplicaRefusal::kNone && --needed == 0) return "";
     if (refusal == ReplicaRefusal::kNoRoom) why = "no_room";
   }
   return why;
@@ -114,7 +115,8 @@ std::vector<KnownMove> moves_of(const wire::MetadataAnswer& metadata) {
       }
       if (!move && partition.replicas.size() < partition.copies) {
         KnownMove waiting = known;  // it went on without those that were lost
-        waiting.shown.state = why_nobody(metadata, partition);
+        const bool needs_pair = partition.replicas.size() == 1 && partition.copies >= 3;
+        waiting.shown.state = why_nobody(metadata, partition, needs_pair ? 2 : 1);
         if (waiting.shown.state.empty()) waiting.shown.state = "queued";
         if (!has_majority(metadata, partition)) waiting.shown.state = "no_majority";
         moves.push_back(std::move(waiting));
@@ -122,8 +124,14 @@ std::vector<KnownMove> moves_of(const wire::MetadataAnswer& metadata) {
       if (!move) continue;
       known.newcomer = move->uid;
       known.shown.under_way = true;
-      known.shown.state = move_state(metadata, partition);
+      known.shown.state = move_state(metadata, partition, *move);
       if (move->to != BrokerId{}) known.shown.to = static_cast<int32_t>(move->to.value);
+      moves.push_back(known);
+      if (move->second_uid == Uid{}) continue;
+      known.newcomer = move->second_uid;
+      known.shown.to = static_cast<int32_t>(move->second_to.value);
+      known.shown.state = move_state(metadata, partition,
+                                     {move->second_to, {}, {}, move->second_made, move->cancelled});
       moves.push_back(std::move(known));
     }
   }

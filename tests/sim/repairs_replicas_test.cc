@@ -213,6 +213,48 @@ TEST(Growth, GoesFromOneReplicaStraightToThree) {
   run.expect_no_loss();
 }
 
+void copy_slowly(broker::BrokerConfig& config) { config.restore_bytes_per_second = 20'000; }
+
+void expect_growth_without_a_joiner(Unattended& run, size_t dying) {
+  run.expect_soon([&] { return run.partition("t").move.has_value(); }, "it does not grow");
+  run.wait_ms(1000);
+  run.broker(dying).kill();
+  const size_t before = run.acknowledged("t");
+  run.expect_always([&] { return run.holders("t").size() != 2 && run.holders("").size() != 2; },
+                    "there are exactly two voters");
+  EXPECT_GT(run.acknowledged("t"), before + 100) << "a joiner has stopped the partition";
+  run.start(dying);
+  run.expect_soon([&] { return run.holders("t").size() == 3; }, "it does not grow again");
+  run.expect_no_loss();
+}
+
+TEST(Growth, OutlastsEitherJoiner) {
+  for (const size_t dying : {2, 3}) {
+    Unattended run({.brokers = 1, .spares = 2, .configure = copy_slowly});
+    run.create("t", 1, 0);
+    run.wait_ms(30'000);
+    for (const size_t number : {2, 3}) run.start(number);
+    expect_growth_without_a_joiner(run, dying);
+  }
+}
+
+TEST(Growth, ThatAnOperatorAsksForOutlastsAJoiner) {
+  for (const bool names_brokers : {false, true}) {
+    Unattended run({.configure = copy_slowly});
+    run.create("t", 1, 1);
+    run.wait_ms(30'000);
+    const wire::Reassignment item{{run.catalog().topic_named("t")->id, 0},
+                                  names_brokers ? wire::Reassignment::Action::kAssign
+                                                : wire::Reassignment::Action::kSetCopies,
+                                  3,
+                                  {BrokerId{1}, BrokerId{2}, BrokerId{3}}};
+    const size_t dying = run.holders("t").front() % 3 + 1;
+    const auto reply = run.cluster.port().ask_any(wire::ReassignRequest{{item}}, 5000, 5000);
+    ASSERT_FALSE(reply.failure);
+    expect_growth_without_a_joiner(run, dying);
+  }
+}
+
 TEST(Growth, ObeysBothPauses) {
   for (const auto pause :
        {&client::AdminCore::pause_balancing, &client::AdminCore::pause_repairs}) {

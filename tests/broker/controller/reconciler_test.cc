@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/controller/store_needs.h"
 #include "tests/broker/catalog_of_four.h"
 
 namespace strandlog::broker {
@@ -43,6 +44,35 @@ class ReconcilerTest : public CatalogOfFour {
 };
 
 TEST_F(ReconcilerTest, WhatIsWholeStaysAsItIs) { EXPECT_TRUE(plan().empty()); }
+
+TEST_F(ReconcilerTest, OneReplicaGetsTwoMoreTogetherOrNone) {
+  apply(wire::catalog::SetFeatureLevel{kLevelSalvage});
+  const wire::TopicPartition single = another_on({1});
+  apply(wire::catalog::Reassign{{{single, wire::Reassignment::Action::kSetCopies, 3}}, 0});
+  full_ = {BrokerId{3}, BrokerId{4}};
+  EXPECT_TRUE(plan().empty());
+
+  full_ = {BrokerId{3}};
+  const auto moves = plan();
+  ASSERT_EQ(moves.size(), 1U);
+  apply(moves[0]);
+  const auto learners = catalog_.partition(single)->move.value_or(CatalogMove{}).learners();
+  ASSERT_EQ(learners.size(), 2U);
+  EXPECT_EQ((std::set{learners[0].broker, learners[1].broker}),
+            (std::set{BrokerId{2}, BrokerId{4}}));
+
+  apply(wire::catalog::CancelMove{single, moves[0].creation, learners[1].uid});
+  for (const auto& learner : learners) EXPECT_TRUE(catalog_.is_doomed(single.topic, learner.uid));
+}
+
+TEST_F(ReconcilerTest, TheLastOfThreeReplicasTakesAnySecondOne) {
+  apply(wire::catalog::SetFeatureLevel{kLevelSalvage});
+  members(9, {replica(5, 1)});
+  full_ = {BrokerId{3}, BrokerId{4}};
+  const auto moves = plan();
+  ASSERT_EQ(moves.size(), 1U);
+  EXPECT_EQ(moves[0].to.broker, BrokerId{2});
+}
 
 TEST_F(ReconcilerTest, ReassignmentsLeavePlacesForRebuilds) {
   for (uint8_t number = 1; number <= 4; ++number) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 #include <thread>
+#include <tuple>
 
 #include "tools/cli/admin/partition.h"
 #include "tools/cli/admin/repairs.h"
@@ -40,7 +41,7 @@ class Speed {
   /// Bytes a second since the last look at this move; 0: not known.
   uint64_t of(const client::MoveDescription& move) {
     const auto now = Clock::now();
-    const auto key = std::pair(move.topic, move.partition);
+    const auto key = std::tuple(move.topic, move.partition, move.to);
     const auto before = seen_.find(key);
     uint64_t rate = 0;
     if (before != seen_.end() && before->second.bytes <= move.bytes) {
@@ -57,7 +58,7 @@ class Speed {
     Clock::time_point at;
     uint64_t bytes;
   };
-  std::map<std::pair<std::string, int32_t>, Seen> seen_;
+  std::map<std::tuple<std::string, int32_t, std::optional<int32_t>>, Seen> seen_;
 };
 
 /// What the controller's last event about a partition's move says.
