@@ -57,7 +57,18 @@ const Replica* own_catalog_replica(const BackupContext& context) {
   return nullptr;
 }
 
+bool offers_catalog_tables(const BackupContext& context) {
+  const Catalog& catalog = context.catalog;
+  if (catalog.feature_level() < kLevelSalvage || catalog.term() == Term{} ||
+      catalog.is_barred(context.self.address.store))
+    return false;
+  const Replica* own = own_catalog_replica(context);
+  return own == nullptr || !own->group->membership().is_voter(own->spec.uid) ||
+         own->stored->end() < LogEnd{catalog.term(), catalog.applied()};
+}
+
 Async<Catalog> preview_catalog(BackupContext& context) {
+  if (offers_catalog_tables(context)) co_return context.catalog;
   const Replica* replica = own_catalog_replica(context);
   if (replica == nullptr)
     co_return Error{Code::kStale, "this broker has no replica of the catalog: try another broker"};

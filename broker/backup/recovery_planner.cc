@@ -84,10 +84,11 @@ Async<RecoveryPlanner::Plan> RecoveryPlanner::make_plan(bool uses_archive) {
   if (point) AWAIT_TRY(add_later_uploads(catalog, *point, facts));
   AWAIT_TRY(add_offsets_of_logs(catalog, point.get(), facts));
   const Replica* replica = own_catalog_replica(context_);
-  if (replica == nullptr)
+  const bool has_log = !offers_catalog_tables(context_);
+  if (has_log && replica == nullptr)
     co_return Error{Code::kStale, "this broker has no replica of the catalog"};
-  facts.takes_catalog =
-      point && facts.logs[kCatalogPartition].is_lost && point->is_newer(catalog, *replica->stored);
+  facts.takes_catalog = point && facts.logs[kCatalogPartition].is_lost &&
+                        point->is_newer(catalog, has_log ? replica->stored : nullptr);
   Plan plan = plan_recovery(catalog, context_.config, context_.turn.wall_ms, facts);
   if (point) {
     plan.point = {point->name.number, point->name.time_ms};

@@ -64,9 +64,13 @@ void add_replica(LogFacts& log, BrokerId broker, wire::ReplicaSurvey survey) {
 }  // namespace
 
 // A released format has no position. Its claim was committed just after its catalog was copied.
-bool RecoveryPoint::is_newer(const Catalog& survivor, const store::ReplicaState& log) const {
+bool RecoveryPoint::is_newer(const Catalog& survivor, const store::ReplicaState* log) const {
   if (name.time_ms <= survivor.partition(kCatalogPartition)->recovery.ended_ms) return false;
-  if (catalog) return catalog->group == log.spec.group && !has_entry_of(log, catalog->end);
+  if (catalog) {
+    return catalog->group == survivor.partition(kCatalogPartition)->group &&
+           (log != nullptr ? !has_entry_of(*log, catalog->end)
+                           : catalog->end.last > survivor.applied());
+  }
   return is_in_own_archive && name.number > ArchiveRow::of(survivor).claim;
 }
 

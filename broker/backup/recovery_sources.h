@@ -18,8 +18,8 @@ struct RecoveryPoint {
   bool is_in_own_archive = false;
   int64_t offsets_ms = 0;  ///< some may be carried over from this earlier time
 
-  /// Whether it has commands that the surviving catalog lacks.
-  bool is_newer(const Catalog& survivor, const store::ReplicaState& log) const;
+  /// Whether it has commands that the surviving catalog lacks. `log` is null for mere tables.
+  bool is_newer(const Catalog& survivor, const store::ReplicaState* log) const;
   /// To ask a replica of that partition of __groups.
   wire::SurveyQuestion question_for(const CatalogPartition& partition, uint32_t number) const;
   SurvivingOffsets::Newer newer_offsets(const CatalogPartition& partition, uint32_t number,

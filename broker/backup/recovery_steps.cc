@@ -120,6 +120,14 @@ bool has_entry_of(const store::ReplicaState& log, const LogEnd& entry) {
 void survey_replica(const BackupContext& context, wire::BackupItem& item) {
   const auto question = std::exchange(item.question, std::nullopt);
   const Replica* replica = question ? context.replicas.fullest(question->group) : nullptr;
+  if (question && item.where == kCatalogPartition && offers_catalog_tables(context)) {
+    const bool is_voter = replica != nullptr && replica->group != nullptr &&
+                          !replica->stored->fault &&
+                          replica->group->membership().is_voter(replica->spec.uid);
+    item.survey = {
+        .is_voter = is_voter, .term = context.catalog.term(), .last = context.catalog.applied()};
+    return;
+  }
   if (replica == nullptr || replica->group == nullptr || replica->stored->fault) return;
   const store::ReplicaState& log = *replica->stored;
   const auto& queue_entries = log.queue_entries.list;

@@ -202,7 +202,7 @@ Async<> StateRecovery::recover_catalog() {
   AWAIT_ASSIGN(const SharedPoint point, point_for(kCatalogPartition));
   const Replica* own = context_.replicas.find(context_.catalog.partition(kCatalogPartition)->group);
   if (own == nullptr) co_return Error{Code::kNoLeader, "the controller has changed"};
-  if (point && point->is_newer(context_.catalog, *own->stored)) {
+  if (point && point->is_newer(context_.catalog, own->stored)) {
     AWAIT_TRY(apply_catalog(*point));
     AWAIT_TRY(recreate_groups(*point));
     context_.reporter.tell(events::kStateRecovered,

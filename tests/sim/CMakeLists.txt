@@ -149,6 +149,7 @@ strandlog_test(sim_test
     repairs_replicas_test.cc
     repairs_survivor_test.cc
     surviving_disks_test.cc
+    unknown_replicas_test.cc
     story.cc  # last, because other files of its unity batch would shadow its constants
   DEPS sim strandlog_stream_server)
 target_compile_options(sim_test PRIVATE ${STRANDLOG_BUSY_TEST_CASES})

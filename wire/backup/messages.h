@@ -25,7 +25,7 @@ struct BackupRequest {
     kRecover = 8,  ///< extends its replica of partition `number` of `topic` from the archive
     kDisown = 9,   ///< for the controller: undoes kAdopt
     // Repeat these two while `recovery.is_running`.
-    kPlanRecovery = 10,    ///< kStale unless this broker has the newest replica of the catalog
+    kPlanRecovery = 10,    ///< kStale unless this broker has the newest catalog
     kFollowRecovery = 11,  ///< for the controller; `archive_use` can end its wait for the archive
     kPlanRestore = 12,     ///< as kRestore, but it changes nothing
     kForce = 13,           ///< for the controller: starts `forced`, which kFollowRecovery watches
