@@ -49,6 +49,7 @@ strandlog_library(broker
     backup/remote_objects.cc
     backup/restorer.cc
     backup/state_recovery.cc
+    backup/unknown_replicas.cc
     backup/uploader.cc
     backup/uploader_packs.cc
     balance/cluster_load.cc

@@ -237,6 +237,11 @@ Result<StatePlan> Admin::plan_recovery(ArchiveUse archive) {
 Result<RecoveryProgress> Admin::follow_recovery(ArchiveUse archive) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).follow_recovery(archive);
 }
+Result<std::vector<UnknownReplica>> Admin::discard_unknown_replicas(const std::string& topic,
+                                                                    bool dry_run) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .discard_unknown_replicas(topic, dry_run);
+}
 Result<std::vector<GroupDescription>> Admin::list_groups() {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).list_groups();
 }

@@ -14,6 +14,7 @@ strandlog_library(tools
     cli/admin/health.cc
     cli/admin/losses.cc
     cli/admin/offsets.cc
+    cli/admin/discard.cc
     cli/admin/recovery_watch.cc
     cli/admin/partition.cc
     cli/admin/profiles.cc

@@ -115,6 +115,8 @@ inline constexpr ConditionKind kConditionKinds[] = {
      "Replicas have corrupt entries"},
     {"replicas-faulty", "runbooks/data-directories.md#a-file-is-corrupt",
      "Replicas are out of service"},
+    {"replicas-unknown", "runbooks/recovery.md#a-broker-has-unknown-replicas",
+     "The broker keeps replicas that the catalog does not know", 2500, 3000},
     {"replicas-without-room", "runbooks/disks.md#a-new-replica-does-not-fit",
      "No broker has room for a new replica"},
     {"restore-incomplete", "runbooks/backups.md#a-restore-was-cancelled",

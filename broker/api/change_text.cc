@@ -134,6 +134,9 @@ struct ChangeTexts {
     if (request.action == kStartArchive) return {"start a new archive"};
     if (request.action == kAdopt && !request.dry_run) return {"adopt archive " + request.archive};
     if (request.action == kDisown && !request.dry_run) return {"disown archive " + request.archive};
+    if (request.action == kDiscardReplicas && !request.dry_run)
+      return {"discard the unknown replicas" +
+              (request.topic.empty() ? "" : " of " + request.topic)};
     if (request.action == kForce) return {"start a forced recovery"};
     if (request.action == kFollowRecovery && request.archive_use == wire::ArchiveUse::kIgnored)
       return {"finish the forced recovery without the archive"};

@@ -2,6 +2,7 @@
 
 #include "broker/backup/adoption.h"
 #include "broker/backup/archive_claim.h"
+#include "broker/backup/unknown_replicas.h"
 #include "broker/common/counters.h"
 
 namespace strandlog::broker {
@@ -196,6 +197,10 @@ Async<wire::AnswerBody> BackupController::serve(wire::BackupRequest request) {
   CO_TRY(check_backup_rows(context_.catalog));
   if (context_.catalog.awaits_recovery() && request.action > kList)
     co_return Error{Code::kBusy, "a forced recovery of the catalog is still running: retry"};
+  if (request.action == kDiscardReplicas) {
+    AWAIT_ASSIGN(wire::AnswerBody discarded, discard_unknown_replicas(context_, request));
+    co_return discarded;
+  }
   const store::Archive archive = context_.archive();
   const bool changes_archives = request.action == kStartArchive || request.action == kAdopt;
   const bool uses_own =

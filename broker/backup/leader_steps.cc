@@ -1,6 +1,7 @@
 #include "broker/backup/leader_steps.h"
 
 #include "base/mutant.h"
+#include "broker/backup/unknown_replicas.h"
 #include "broker/common/counters.h"
 #include "broker/state/offset_state.h"
 #include "store/codec.h"
@@ -59,7 +60,11 @@ Async<wire::AnswerBody> LeaderSteps::serve(wire::BackupStepRequest request) {
       context_.until([&] { return context_.catalog.applied().value >= request.catalog_index; },
                      context_.turn.now.plus_ms(kMaxHoldMs)));
   AWAIT_TRY(take_step(request));
-  co_return wire::AnswerBody(wire::BackupStepAnswer{std::move(request.items)});
+  wire::BackupStepAnswer answer{std::move(request.items)};
+  if (request.step == wire::BackupStepRequest::Step::kListReplicas)
+    answer.replicas = list_own_replicas(context_, Uid{request.attempt});
+  wire::AnswerBody body = std::move(answer);
+  co_return body;
 }
 
 Async<> LeaderSteps::take_step(wire::BackupStepRequest& request) {
@@ -96,6 +101,8 @@ Async<> LeaderSteps::take_step(wire::BackupStepRequest& request) {
       break;
     case kSurvey:
       for (wire::BackupItem& item : request.items) survey_replica(context_, item);
+      break;
+    case kListReplicas:  // it has no items
       break;
     case kReadGroups:
       if (request.attempt != 0) AWAIT_TRY(confirm_leaderships(request.items));

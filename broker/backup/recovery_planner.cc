@@ -1,6 +1,7 @@
 #include "broker/backup/recovery_planner.h"
 
 #include "broker/backup/log_preview.h"
+#include "broker/backup/unknown_replicas.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/common/task_group.h"
 #include "broker/state/topic_state.h"
@@ -81,6 +82,8 @@ Async<RecoveryPlanner::Plan> RecoveryPlanner::make_plan(bool uses_archive) {
     if (catalog.partition(where)->awaits_recovery() && (!topic || is_internal_topic(topic->name)))
       facts.logs[where].is_lost = true;
   }
+  AWAIT_ASSIGN(facts.unknown_replicas,
+               find_unknown_replicas(context_, catalog, facts.logs[kCatalogPartition].is_lost));
   if (point) AWAIT_TRY(add_later_uploads(catalog, *point, facts));
   AWAIT_TRY(add_offsets_of_logs(catalog, point.get(), facts));
   const Replica* replica = own_catalog_replica(context_);
@@ -90,6 +93,14 @@ Async<RecoveryPlanner::Plan> RecoveryPlanner::make_plan(bool uses_archive) {
   facts.takes_catalog = point && facts.logs[kCatalogPartition].is_lost &&
                         point->is_newer(catalog, has_log ? replica->stored : nullptr);
   Plan plan = plan_recovery(catalog, context_.config, context_.turn.wall_ms, facts);
+  // The log names such a broker, but this process has not applied that, and so cannot call it.
+  for (const auto& one : catalog.brokers()) {
+    if (!context_.catalog.brokers().contains(one.first))
+      plan.effects.push_back({effects::kUnused, "cluster", "",
+                              name_of(one.first) +
+                                  " has just joined, and cannot be asked yet: afterwards, "
+                                  "`strandlog restore discard` lists its unused replicas"});
+  }
   if (point) {
     plan.point = {point->name.number, point->name.time_ms};
     plan.archive = point->name.archive.id;

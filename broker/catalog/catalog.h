@@ -174,6 +174,9 @@ struct CatalogChanges {
 
 class Catalog {
  public:
+  /// More replica IDs and creation numbers than any lost commands have handed out.
+  static constexpr uint64_t kNumbersSkippedAtLoss = 1'000'000;
+
   Catalog() = default;
   /// The catalog that once was in this state. kCorruption when none can have been.
   static Result<Catalog> from(CatalogState state);
@@ -268,6 +271,14 @@ class Catalog {
   Index last_subscription_id() const { return applied_.plus(subscription_base_); }
   /// Whether a replica of this topic, or of any when it is nil, is to be destroyed.
   bool is_doomed(const TopicId& topic, Uid uid) const;
+  /// A partition or a tombstone names the replica.
+  bool knows(const wire::TopicPartition& where, Uid uid) const;
+  /// The catalog does not know the replica, and no later command can name it.
+  bool has_forgotten(const wire::TopicPartition& where, Uid uid) const {
+    return uid < next_uid_ && !knows(where, uid);
+  }
+  /// No forced recovery has lost commands, so a forgotten replica was removed by a committed one.
+  bool has_all_commands() const { return next_uid_.value < kNumbersSkippedAtLoss; }
   /// True when the store this replica was bound to is not its broker's store any more.
   bool is_lost(const wire::CatalogReplica& replica) const;
   /// The first uid never handed out.

@@ -26,10 +26,10 @@ void Catalog::lose(Index index, wire::ArchiveUse archive,
                    std::optional<wire::ForcedRecovery> forced) {
   forced_ = std::move(forced);
   shared_version_ = serving_version_ = index;
-  constexpr uint64_t kMany = 1'000'000, kManyCommands = 1'000'000'000;
+  constexpr uint64_t kManyCommands = 1'000'000'000;
   applied_ = index;
-  next_uid_ = next_uid_.plus(kMany);
-  next_creation_ += kMany;
+  next_uid_ = next_uid_.plus(kNumbersSkippedAtLoss);
+  next_creation_ += kNumbersSkippedAtLoss;
   if (feature_level_ < kLevelStateImage) return;
   subscription_base_ += kManyCommands;
   begin_recovery(kCatalogPartition, own_, archive);
@@ -75,7 +75,16 @@ void Catalog::release_retention(CatalogTopic& topic, const wire::catalog::AlterT
   }
 }
 
+bool Catalog::knows(const wire::TopicPartition& where, Uid uid) const {
+  const CatalogPartition* partition = stored_partition(where);
+  return (partition != nullptr && partition->find(uid) != nullptr) || is_doomed(where.topic, uid);
+}
+
 void Catalog::apply_one(const wire::RestoreState& command) {
+  for (const auto& [where, uid, broker] : command.discards) {
+    if (!where.topic.is_nil() && has_forgotten(where, uid) && brokers_.contains(broker))
+      doom(where.topic, {uid, broker, brokers_.at(broker).address.store});
+  }
   if (command.forced)
     forced_ =
         command.forced->step == wire::ForcedRecovery::Step::kNone ? std::nullopt : command.forced;

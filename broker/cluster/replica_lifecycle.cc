@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/mutant.h"
+#include "base/quantity_text.h"
 #include "wire/codec.h"
 
 namespace strandlog::broker {
@@ -81,10 +82,55 @@ void ReplicaLifecycle::report_missing() {
   });
 }
 
+// Only a loss marker, or the return of a store, lets the catalog forget one of its replicas.
+void ReplicaLifecycle::watch_forgotten() {
+  constexpr int64_t kCheckMs = 1000;
+  next_forgotten_check_ = turn_.now.plus_ms(kCheckMs);
+  if (std::exchange(searched_at_, catalog_.shared_version()) != catalog_.shared_version()) {
+    for (const auto& [uid, state] : store_.replicas()) {
+      if (is_forgotten(state)) forgotten_.insert(uid);
+    }
+  }
+  std::erase_if(forgotten_, [this](Uid uid) {
+    return !store_.replicas().contains(uid) || !is_forgotten(store_.replicas().at(uid));
+  });
+  if (forgotten_.empty()) return;
+  const store::ReplicaSpec& first = store_.replicas().at(*forgotten_.begin()).spec;
+  conditions_.raise(condition_kind("replicas-unknown"),
+                    "keeps " + counted(forgotten_.size(), "replica") +
+                        " that the catalog does not know, such as " + first.topic_name + "/" +
+                        std::to_string(first.partition) + ": see `strandlog restore discard`");
+  watched_.insert(forgotten_.begin(), forgotten_.end());
+  destroy_deleted();
+}
+
+bool ReplicaLifecycle::is_forgotten(const store::ReplicaState& state) const {
+  const store::ReplicaSpec& spec = state.spec;
+  return state.life == store::Life::kLive && !spec.topic.is_nil() &&
+         catalog_.has_forgotten({spec.topic, spec.partition}, spec.uid);
+}
+
+// While another store had this broker's ID, the catalog kept no tombstone for this one.
+bool ReplicaLifecycle::was_replaced(const store::ReplicaState& state) const {
+  if (!catalog_.has_all_commands() || !is_forgotten(state)) return false;
+  const CatalogPartition* partition = catalog_.partition({state.spec.topic, state.spec.partition});
+  if (partition == nullptr || partition->group != state.spec.group) return false;
+  const auto is_running = [&](const wire::CatalogReplica& one) {
+    return !catalog_.is_lost(one) && (one.broker == config_.id || replicas_.alive(one.broker));
+  };
+  const wire::LeaderNotice* notice = leaders_.find(partition->group);
+  const wire::CatalogReplica* leader =
+      notice != nullptr ? partition->find(notice->leader) : nullptr;
+  return leader != nullptr && is_running(*leader) &&
+         2 * std::ranges::count_if(partition->replicas, is_running) >
+             std::ssize(partition->replicas);
+}
+
 void ReplicaLifecycle::tick() {
   step_waiting();
   if (!missing_.empty()) report_missing();
   if (turn_.now >= next_destruction_) destroy_deleted();
+  if (turn_.now >= next_forgotten_check_) watch_forgotten();
   if (store_.durable() == forgotten_to_) return;
   forgotten_to_ = store_.durable();
   std::erase_if(made_in_, [this](const auto& entry) { return entry.second <= forgotten_to_; });
@@ -212,7 +258,8 @@ void ReplicaLifecycle::destroy_deleted() {
     const auto local = store_.replicas().find(uid);
     if (local == store_.replicas().end() || local->second.life == store::Life::kDead) return true;
     const store::ReplicaState& state = local->second;
-    bool deleted = removed || catalog_.is_doomed(state.spec.topic, uid);
+    bool deleted = removed || catalog_.is_doomed(state.spec.topic, uid) ||
+                   (forgotten_.contains(uid) && was_replaced(state));
     // The catalog's own group is in no topic.
     if (is_mutant(Mutant::kAbsentMeansDeleted) && state.spec.group != follower_.group()) {
       deleted |= !catalog_.topic(state.spec.topic);

@@ -10,6 +10,7 @@
 #include "broker/catalog/leaders.h"
 #include "broker/cluster/catalog_follower.h"
 #include "broker/cluster/duty_timer.h"
+#include "broker/common/conditions.h"
 #include "broker/common/config.h"
 #include "broker/common/turn.h"
 #include "broker/replication/peers.h"
@@ -24,7 +25,8 @@ class ReplicaLifecycle {
  public:
   ReplicaLifecycle(const BrokerConfig& config, const Self& self, const Turn& turn,
                    store::Store& store, Replicas& replicas, Peers& peers, const Catalog& catalog,
-                   Leaders& leaders, const CatalogFollower& follower, DutyTimer& duty)
+                   Leaders& leaders, const CatalogFollower& follower, DutyTimer& duty,
+                   Conditions& conditions)
       : config_(config),
         self_(self),
         turn_(turn),
@@ -34,7 +36,8 @@ class ReplicaLifecycle {
         catalog_(catalog),
         leaders_(leaders),
         follower_(follower),
-        duty_(duty) {}
+        duty_(duty),
+        conditions_(conditions) {}
 
   /// Makes the local replicas and the links to peers match the catalog.
   void reconcile();
@@ -68,6 +71,7 @@ class ReplicaLifecycle {
   void follow_cluster();
   void step_waiting();
   void report_missing();
+  void watch_forgotten();
   void note_state(Uid uid, const CatalogPartition& partition);
   /// Examines watched_.
   void destroy_deleted();
@@ -78,6 +82,8 @@ class ReplicaLifecycle {
   /// The grace period has ended for a topic that was deleted at that time.
   bool is_over(const Deletion& deleted) const;
   bool is_superseded(const store::ReplicaState& state) const;
+  bool is_forgotten(const store::ReplicaState& state) const;
+  bool was_replaced(const store::ReplicaState& state) const;
 
   const BrokerConfig& config_;
   const Self& self_;
@@ -89,6 +95,7 @@ class ReplicaLifecycle {
   Leaders& leaders_;
   const CatalogFollower& follower_;
   DutyTimer& duty_;
+  Conditions& conditions_;
   std::map<TopicId, Deletion> deleted_at_;  ///< when this process learned of the deletion
   Time next_destruction_{INT64_MAX};
   /// To be created or activated. In the order of their uids, because the store creates no replica
@@ -96,6 +103,10 @@ class ReplicaLifecycle {
   std::map<Uid, wire::TopicPartition> waiting_;
   /// The catalog has confirmed these, and the store does not have them.
   std::map<Uid, wire::TopicPartition> missing_;
+  /// The store has these, and the catalog does not know them.
+  std::set<Uid> forgotten_;
+  Index searched_at_;  ///< the catalog's shared_version() at the last search for them
+  Time next_forgotten_check_;
   Time stepped_at_;
   size_t steps_left_ = kReplicasPerStep;  ///< in that iteration
   std::set<Uid> unreported_;  ///< the catalog names them, and does not know that they exist

@@ -169,8 +169,7 @@ Result<void> CatalogRecovery::continue_from_tables(bool dry_run, std::string_vie
   TRY(check_other_brokers(from_wire({own.replicas, {}, {}}, own.configuration), true));
   if (dry_run) return {};
   // The lost commands have handed out far fewer IDs, and the loss marker skips twice as many.
-  constexpr uint64_t kMoreIdsThanWereLost = 500'000;
-  Uid uid = catalog_.next_uid().plus(kMoreIdsThanWereLost);
+  Uid uid = catalog_.next_uid().plus(Catalog::kNumbersSkippedAtLoss / 2);
   while (store_.replicas().contains(uid))
     uid = uid.plus(1);  // left by a crash in an earlier attempt
   std::vector<std::string> rows;

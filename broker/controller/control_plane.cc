@@ -25,7 +25,7 @@ ControlPlane::ControlPlane(const ShardContext& context)
                 catalog_, context.metrics, context.reporter, duty_, *this),
       server_(turn_, store_, replicas_, peers_, follower_),
       lifecycle_(context.config, self_, turn_, store_, replicas_, peers_, catalog_, context.leaders,
-                 follower_, duty_),
+                 follower_, duty_, context.reporter.conditions()),
       changes_(replicas_, catalog_, context.health, context.reporter.conditions()),
       survivors_(broker_state_, replicas_, catalog_, context.health, context.reporter),
       claims_(turn_, catalog_),

@@ -55,6 +55,7 @@ class RecoveryEffects {
     }
     name_open_transactions();
     name_lost_topics();
+    name_unknown_replicas();
     if (!is_exact) {
       for (const auto& [group, items] : facts_.offsets) name_group(group, items);
       for (const std::string& group : facts_.unstable_groups) {
@@ -290,6 +291,20 @@ class RecoveryEffects {
           archived->second->state != store::TopicPoint::State::kArchived)
         plan_.note(effects::kLost, "topic", topic->name,
                    "it is not archived, so it keeps only the records of its surviving replicas");
+    }
+  }
+
+  void name_unknown_replicas() {
+    for (const wire::StoredReplica& one : facts_.unknown_replicas) {
+      const std::string records = one.end > one.start
+                                      ? "offsets " + std::to_string(one.start.value) + " to " +
+                                            std::to_string(one.end.value - 1)
+                                      : "no records";
+      plan_.note(effects::kUnused, "topic", one.topic_name,
+                 name_of(one.replica.broker) + " has a replica of partition " +
+                     std::to_string(one.where.partition) + " with " + records +
+                     ", which the catalog does not know: it is kept, and `strandlog log cat` "
+                     "exports it");
     }
   }
 

@@ -23,6 +23,7 @@ struct RecoveryFacts {
   std::map<wire::TopicPartition, LogFacts> logs = {};  ///< of all partitions, the internal ones too
   GroupOffsets offsets = {};                           ///< as they will be afterwards
   std::set<std::string> unstable_groups = {};  ///< a transaction may still commit offsets for them
+  std::vector<wire::StoredReplica> unknown_replicas = {};
 };
 
 /// Without the restore point's name.

@@ -21,6 +21,7 @@ constexpr const char* kOmitted = "omitted";
 constexpr const char* kRepeated = "repeated";
 constexpr const char* kRestorable = "restorable";
 constexpr const char* kStale = "stale";
+constexpr const char* kUnused = "unused";
 }  // namespace effects
 
 /// What a kind of state needs so that the destination has it, and what the plan must say about it.

@@ -73,6 +73,8 @@ class AdminCore {
   Result<bool> request_recovery(const RecoverySpec& spec);
   Result<StatePlan> plan_recovery(ArchiveUse archive);
   Result<RecoveryProgress> follow_recovery(ArchiveUse archive);
+  Result<std::vector<UnknownReplica>> discard_unknown_replicas(const std::string& topic,
+                                                               bool dry_run);
   Result<StatePlan> plan_restore(const RestoreSpec& spec);
   Result<std::vector<GroupDescription>> list_groups();
   Result<GroupDescription> describe_group(const std::string& name);

@@ -273,6 +273,23 @@ Result<void> AdminCore::force_recovery(const RecoverySpec& spec) {
   return public_error(strandlog::Code::kNoLeader, "the catalog has no leader yet: retry");
 }
 
+Result<std::vector<UnknownReplica>> AdminCore::discard_unknown_replicas(const std::string& topic,
+                                                                        bool dry_run) {
+  const wire::BackupRequest request{
+      .action = wire::BackupRequest::Action::kDiscardReplicas, .topic = topic, .dry_run = dry_run};
+  const auto answer = body_of<wire::BackupAnswer>(
+      port_.ask_any(request, timeouts_.request_ms, timeouts_.request_ms));
+  if (!answer.ok()) return answer.error();
+  std::vector<UnknownReplica> replicas;
+  for (const wire::StoredReplica& one : answer->replicas) {
+    replicas.push_back({one.topic_name, one.where.topic.text(),
+                        static_cast<int32_t>(one.where.partition), number_of(one.replica.broker),
+                        static_cast<int64_t>(one.start.value), static_cast<int64_t>(one.end.value),
+                        one.bytes});
+  }
+  return replicas;
+}
+
 Result<void> AdminCore::write_off(const std::string& topic, int32_t partition, ArchiveUse archive) {
   wire::TopicPartition where;
   if (topic != kCatalogTopic) {

@@ -48,6 +48,8 @@ HealthFacts facts_of(const HealthFindings& findings, HealthScope scope) {
         if (is_narrow && runbook.ends_with("#a-limit-is-reached")) continue;
         // Nor does the placement in racks, or a late expiry.
         if (is_narrow && (name.ends_with("-in-one-rack") || name == "append-time-ahead")) continue;
+        // Nor do replicas that no partition uses.
+        if (is_narrow && name == "replicas-unknown") continue;
         // Nor does a disagreement about retention, which a rolling restart may be about to end.
         if (is_narrow && (name == "retention-differs" || name == "retention-unknown")) continue;
         // Neither do an application's failing jobs, or another cluster.

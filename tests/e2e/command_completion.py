@@ -71,7 +71,7 @@ def candidates(k, *words):
 def test_commands_and_options_are_completed(k):
     c.same(sorted(candidates(k, "top")), ["top", "topic"])
     c.same(candidates(k, "-s", "a", ":", "1", "bro"), ["broker"])
-    c.same(sorted(candidates(k, "restore", "")), ["force", "pause", "plan", "resume", "status"])
+    c.same(sorted(candidates(k, "restore", "")), ["discard", "force", "pause", "plan", "resume", "status"])
     c.same(candidates(k, "partition", "st"), ["status"])
     c.same(candidates(k, "cluster", "config", ""), ["list", "set", "unset"])
     c.same(candidates(k, "--key-file", "x", "topic", "und"), ["undelete"])

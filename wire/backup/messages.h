@@ -29,6 +29,9 @@ struct BackupRequest {
     kFollowRecovery = 11,  ///< for the controller; `archive_use` can end its wait for the archive
     kPlanRestore = 12,     ///< as kRestore, but it changes nothing
     kForce = 13,           ///< for the controller: starts `forced`, which kFollowRecovery watches
+    /// For the controller: lists the replicas that the catalog does not know, of `topic` or of all
+    /// topics. Without `dry_run`, it has them deleted, which needs feature level 24.
+    kDiscardReplicas = 14,
   };
   Action action = Action::kDescribe;
   uint64_t number = 0;  ///< kCreate: 0 at first, and then BackupAnswer::wanted
@@ -38,7 +41,7 @@ struct BackupRequest {
   int64_t at_ms = INT64_MAX;
   std::string topic = {};  ///< empty: the whole cluster
   std::string new_name = {};
-  bool dry_run = false;  ///< for kAdopt and kRecover
+  bool dry_run = false;  ///< for kAdopt, kRecover and kDiscardReplicas
   bool skips_jump = false;
   bool restores_offsets = false;  ///< also under a new name
   ArchiveUse archive_use = ArchiveUse::kIfReadable;
@@ -60,6 +63,16 @@ struct PlanEffect {
   std::string text;
   std::vector<Range> ranges = {};
   bool operator==(const PlanEffect&) const = default;
+};
+
+/// A replica as its own store describes it.
+struct StoredReplica {
+  CatalogReplica replica;
+  TopicPartition where;
+  std::string topic_name;
+  Offset start = {}, end = {};
+  uint64_t bytes = 0;
+  bool operator==(const StoredReplica&) const = default;
 };
 
 struct BackupAnswer {
@@ -111,6 +124,7 @@ struct BackupAnswer {
   std::vector<Check> checks = {};
   Recovery recovery = {};
   std::optional<Plan> plan = {};
+  std::vector<StoredReplica> replicas = {};  ///< for kDiscardReplicas
   bool operator==(const BackupAnswer&) const = default;
 };
 
@@ -187,6 +201,8 @@ struct BackupStepRequest {
     kReadGroups = 10,   ///< `number` is a GroupsPage::Part, and `groups` says where to go on.
                         ///< With `attempt` 1, the broker must confirm that it leads
     kWriteGroups = 11,  ///< commits the changes in `groups`
+    /// Without items: a page of this broker's `replicas` of topics, from the ID `attempt` on.
+    kListReplicas = 12,
   };
   Step step = Step::kHold;
   uint64_t attempt = 0;
@@ -198,6 +214,7 @@ struct BackupStepRequest {
 
 struct BackupStepAnswer {
   std::vector<BackupItem> items;
+  std::vector<StoredReplica> replicas = {};
   bool operator==(const BackupStepAnswer&) const = default;
 };
 

@@ -86,9 +86,17 @@ struct RestoreState {
     PartitionRecovery recovery;
     bool operator==(const Partition&) const = default;
   };
+  /// A replica that the catalog does not know, and that an operator has given up.
+  struct Discard {
+    TopicPartition where;
+    Uid uid;
+    BrokerId broker;
+    bool operator==(const Discard&) const = default;
+  };
   std::vector<Topic> topics = {};
   std::vector<Partition> partitions = {};
   std::optional<ForcedRecovery> forced = {};  ///< from feature level 24
+  std::vector<Discard> discards = {};         ///< likewise
   bool operator==(const RestoreState&) const = default;
 };
 

@@ -496,6 +496,10 @@ class STRANDLOG_API Admin {
   /// Call it after starting one, and again while it is running. ArchiveUse::kIgnored ends a wait
   /// for the archive.
   Result<RecoveryProgress> follow_recovery(ArchiveUse archive = ArchiveUse::kRequired);
+  /// Deletes the unknown replicas of the reachable brokers, and returns them. An empty `topic`
+  /// stands for all. With `dry_run`, it only lists them.
+  Result<std::vector<UnknownReplica>> discard_unknown_replicas(const std::string& topic,
+                                                               bool dry_run);
   /// Without their offsets, by name.
   Result<std::vector<GroupDescription>> list_groups();
   /// kNotFound when it has neither members nor offsets.

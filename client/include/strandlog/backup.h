@@ -90,6 +90,7 @@ struct StatePlan {
     /// - deleted: a config deletes records.
     /// - held: retention waits until an operator sets the topic's limits.
     /// - restorable: only the archive has it, and a restore of the topic brings it back.
+    /// - unused: a broker keeps a replica that the catalog does not know.
     /// - lost, omitted, dropped: it does not come back.
     std::string effect;
     std::string kind;  ///< topic, group, queue, link, broker, archive, access or cluster
@@ -103,6 +104,16 @@ struct StatePlan {
   /// twice.
   bool is_exact = false;
   std::vector<Effect> effects = {};
+};
+
+/// A broker has it, and the catalog does not know it, so no client can read it.
+struct UnknownReplica {
+  std::string topic;
+  std::string topic_id;
+  int32_t partition = 0;
+  int32_t broker = 0;
+  int64_t start = 0, end = 0;
+  uint64_t bytes = 0;
 };
 
 /// Its defaults are those of `strandlog restore force`.

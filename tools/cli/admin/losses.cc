@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "tools/cli/admin/discard.h"
 #include "tools/cli/admin/partition.h"
 #include "tools/cli/admin/recovery_watch.h"
 #include "tools/cli/backup/recovering.h"
@@ -349,6 +350,7 @@ std::vector<Command> loss_commands() {
                     "a partition that the plan did not show has no replica left, or a config was "
                     "refused; the others have a leader"}}),
        .handler = force},
+      discard_command(),
   };
 }
 
