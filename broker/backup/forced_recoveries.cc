@@ -9,8 +9,8 @@
 namespace strandlog::broker {
 namespace {
 
-constexpr int64_t kForcedPollMs = 100, kForcedRetryMs = 500;
-constexpr int64_t kOrphansPatienceMs = 20'000, kPointPatienceMs = 15'000;
+constexpr int64_t kForcedPollMs = 100, kForcedRetryMs = 500, kOverduePollMs = 2000;
+constexpr int64_t kOrphansDueMs = 20'000, kPointDueMs = 15'000;
 constexpr size_t kMaxReportedReasons = 100, kMaxReportedPartitions = 10'000;
 
 void add_names(std::vector<std::string>& names, const std::vector<std::string>& more) {
@@ -37,6 +37,7 @@ Async<> ForcedRecoveries::start(wire::ForcedRecovery wanted) {
   if (std::exchange(is_starting_, true))
     co_return Error{Code::kBusy, "a recovery is starting: retry"};
   running_.reset();
+  overdue_.clear();
   auto storing = store(std::move(wanted));
   const Result<void> stored = co_await storing;
   is_starting_ = false;
@@ -62,6 +63,10 @@ void ForcedRecoveries::tick() {
   }
   const std::optional<wire::ForcedRecovery>& recovery = current();
   if (running_ && recovery != running_for_) running_.reset();
+  if (!running_) overdue_.clear();
+  if (!overdue_.empty())
+    context_.reporter.conditions().raise(condition_kind("recovery-overdue"),
+                                         "runs a forced recovery that " + overdue_);
   if (running_ || !recovery || is_starting_ || context_.turn.now < next_attempt_) return;
   running_for_ = recovery;
   is_step_done_ = false;
@@ -92,12 +97,11 @@ Async<> ForcedRecoveries::recover_partitions(wire::ForcedRecovery recovery) {
   while (true) {
     AWAIT_ASSIGN(const bool is_done, advance_partitions(recovery));
     if (is_done && !state_.has_work()) co_return {};
-    if (context_.turn.now >= progress_at_.plus_ms(recovery.patience_ms)) break;
+    if (context_.turn.now >= progress_at_.plus_ms(recovery.progress_timeout_ms)) break;
     AWAIT_TRY(context_.pause(kForcedPollMs));
   }
   for (const auto& [name, reason] : waiting_)
-    context_.reporter.tell(events::kStateNotRecovered,
-                           {kv("why", std::string(name).append(": ").append(reason))});
+    context_.reporter.tell(events::kRecoveryLapsed, {kv("partition", name), kv("why", reason)});
   co_return {};
 }
 
@@ -149,42 +153,30 @@ bool ForcedRecoveries::note_waiting(const std::string& name, const PartitionProg
 }
 
 Async<> ForcedRecoveries::end_orphans() {
-  std::map<std::string, size_t> aborted;
-  std::string why = "some are still open";
-  bool is_done = false;
-  for (const Time deadline = context_.turn.now.plus_ms(kOrphansPatienceMs);
-       !is_done && context_.turn.now < deadline;) {
-    auto aborting = abort_orphans(context_, aborted);
+  for (const Time due = context_.turn.now.plus_ms(kOrphansDueMs);;) {
+    auto aborting = abort_orphans(context_, aborted_);
     const Result<bool> result = co_await aborting;
-    is_done = result.ok() && *result;
-    if (!result.ok()) why = result.error().text;
-    if (!is_done) AWAIT_TRY(context_.pause(kForcedPollMs));
+    if (result.ok() && *result) co_return {};
+    if (context_.turn.now >= due)
+      overdue_ = "cannot end the transactions that have lost their coordinator: " +
+                 (result.ok() ? "see `strandlog txn list`" : result.error().text);
+    AWAIT_TRY(context_.pause(overdue_.empty() ? kForcedPollMs : kOverduePollMs));
   }
-  for (const auto& [topic, count] : aborted)
-    warnings_.insert(topic + ": aborted transactions whose end was lost: " + std::to_string(count));
-  if (!is_done)
-    warn("check `strandlog txn list --topic NAME` for transactions that stay open: " + why);
-  co_return {};
 }
 
 Async<> ForcedRecoveries::create_restore_point() {
   if (context_.archive().root.empty() || context_.archive().id.empty()) co_return {};
   wire::BackupRequest request{wire::BackupRequest::Action::kCreate};
-  for (const Time deadline = context_.turn.now.plus_ms(kPointPatienceMs);
-       context_.turn.now < deadline;) {
+  for (const Time due = context_.turn.now.plus_ms(kPointDueMs);;) {
     auto calling = context_.call(request);
     const auto answer = co_await calling;
     if (answer.ok()) request.number = std::get<wire::BackupAnswer>(*answer).wanted;
     if (request.number != 0 && context_.row().point >= request.number) co_return {};
-    AWAIT_TRY(context_.pause(kForcedPollMs));
+    if (context_.turn.now >= due)
+      overdue_ =
+          "has no restore point with the recovered partitions yet: see `strandlog backup status`";
+    AWAIT_TRY(context_.pause(overdue_.empty() ? kForcedPollMs : kOverduePollMs));
   }
-  warn("no restore point has the recovered partitions yet: see `strandlog backup status`");
-  co_return {};
-}
-
-void ForcedRecoveries::warn(const std::string& text) {
-  warnings_.insert(text);
-  context_.reporter.tell(events::kStateNotRecovered, {kv("why", text)});
 }
 
 void ForcedRecoveries::report(wire::BackupAnswer::Recovery& progress) {
@@ -197,14 +189,18 @@ void ForcedRecoveries::report(wire::BackupAnswer::Recovery& progress) {
     }
     progress.waiting.push_back(std::string(name).append(": ").append(reason));
   }
-  if (progress.is_running) return;
+  progress.overdue = overdue_;
+  if (progress.is_running && overdue_.empty()) return;
   progress.recovered.assign(recovered_.begin(), recovered_.end());
   progress.recovered.resize(std::min(progress.recovered.size(), kMaxReportedPartitions));
-  progress.warnings.assign(warnings_.begin(), warnings_.end());
+  for (const auto& [topic, count] : aborted_) {
+    progress.warnings.push_back(
+        topic + ": aborted transactions whose end was lost: " + std::to_string(count));
+  }
   waiting_.clear();
   seen_.clear();
   recovered_.clear();
-  warnings_.clear();
+  aborted_.clear();
 }
 
 }  // namespace strandlog::broker

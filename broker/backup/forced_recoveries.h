@@ -40,7 +40,6 @@ class ForcedRecoveries {
   bool note_waiting(const std::string& name, const PartitionProgress& progress);
   Async<> end_orphans();
   Async<> create_restore_point();
-  void warn(const std::string& text);
 
   BackupContext& context_;
   const StateRecovery& state_;
@@ -54,7 +53,8 @@ class ForcedRecoveries {
   std::map<std::string, std::string> waiting_;          ///< the reasons, by partition
   std::set<std::pair<std::string, std::string>> seen_;  ///< all reasons since the step began
   std::set<std::string> recovered_;
-  std::set<std::string> warnings_;
+  std::map<std::string, size_t> aborted_;  ///< orphans, by topic
+  std::string overdue_;                    ///< completes a sentence about the recovery
 };
 
 }  // namespace strandlog::broker

@@ -160,6 +160,9 @@ constexpr EventKind kBackupFailed{"backup-failed", LogLevel::kError,
                                   "restore points cannot be created or expired: retrying"};
 constexpr EventKind kStateRecovered{"state-recovered", LogLevel::kInfo,
                                     "a forced recovery took newer state from a restore point"};
+constexpr EventKind kRecoveryLapsed{
+    "recovery-lapsed", LogLevel::kWarn,
+    "a forced recovery has left out a partition that made no progress"};
 constexpr EventKind kStateNotRecovered{
     "state-not-recovered", LogLevel::kWarn,
     "a forced recovery went on without a part of a restore point"};

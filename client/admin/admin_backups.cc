@@ -107,6 +107,7 @@ Result<RecoveryProgress> AdminCore::follow_recovery(ArchiveUse archive) {
   RecoveryProgress progress{answer->recovery.is_running,          {},
                             split_lines(answer->restore.omitted), answer->recovery.waiting,
                             answer->recovery.recovered,           answer->recovery.warnings};
+  progress.overdue = answer->recovery.overdue;
   if (answer->error) progress.error = public_error(answer->error->code, answer->error->text);
   return progress;
 }

@@ -237,7 +237,7 @@ Result<bool> AdminCore::request_recovery(const RecoverySpec& spec) {
   const wire::ForcedRecovery forced{
       wire::ForcedRecovery::Step::kPartitions, to_wire(spec.archive), names_of(spec.partitions),
       names_of(spec.may_start_empty),
-      static_cast<uint32_t>(std::clamp<int64_t>(spec.patience.count(), 0, UINT32_MAX))};
+      static_cast<uint32_t>(std::clamp<int64_t>(spec.progress_timeout.count(), 0, UINT32_MAX))};
   const auto known = what_is_known();
   if (!known.ok() && known.error().code != Code::kStale) return known.error();
   if (!known.ok() || known->catalog_leader == BrokerId{}) {

@@ -48,6 +48,31 @@ def test_an_idempotent_producer_continues_after_a_forced_recovery():
         assert k.on_cluster("cat", "t", code=7).stdout.split() == [b"kept", b"first", b"second"]
 
 
+def lose_two_disks(k, *settings):
+    c.wait_for("all have it", lambda: k.has_whole_log("t", 1, 2, 3))
+    for broker in (1, 2):
+        k.stop(broker)
+        shutil.rmtree(k.data(broker))
+    for broker in (1, 2):
+        start(k, broker, *settings)
+    c.wait_for("a plan", lambda: b"ready" in k.on_cluster("restore", "plan", code=None).stdout)
+
+
+def test_a_recovery_without_its_restore_point_exits_7_and_finishes_later(tmp_path):
+    archive = f"--archive.url=file://{tmp_path}"
+    with Daemons(3) as k:
+        start_all(k, archive)
+        k.produce("t", b"record\n")
+        k.on_cluster("backup", "create")
+        lose_two_disks(k, f"--archive.url=file://{tmp_path}/typo")
+        assert b"no restore point" in k.on_cluster("restore", "force", "--yes", code=7).stderr
+        assert b"no restore point" in k.on_cluster("health", code=11).stdout
+        for broker in (1, 2):
+            k.stop(broker)
+            start(k, broker, archive)
+        c.await_health(k)
+
+
 def test_a_topic_is_restored_while_a_broker_is_down(tmp_path):
     archive = f"--archive.url=file://{tmp_path}"
     with Daemons(3) as k:

@@ -324,7 +324,7 @@ uint64_t SimCluster::fingerprint() const {
 }
 
 bool SimCluster::force_recovery(const client::RecoverySpec& spec) {
-  const Time deadline = schedule_.now().plus_ms(spec.patience.count());
+  const Time deadline = schedule_.now().plus_ms(spec.progress_timeout.count());
   while (!admin().force_recovery(spec).ok()) {
     if (schedule_.now() >= deadline) return false;
     run_ms(200);

@@ -103,6 +103,7 @@ struct BackupAnswer {
     bool is_running = false;
     // For kFollowRecovery; see client::RecoveryProgress.
     std::vector<std::string> waiting = {}, recovered = {}, warnings = {};
+    std::string overdue = {};
     bool operator==(const Recovery&) const = default;
   };
   struct Plan {

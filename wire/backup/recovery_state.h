@@ -58,7 +58,7 @@ struct ForcedRecovery {
   std::vector<std::string> partitions = {};    ///< such as "orders/0"; empty: all
   std::vector<std::string> may_start_empty = {};
   /// The decision lapses for the partitions that make no progress for this long.
-  uint32_t patience_ms = 0;
+  uint32_t progress_timeout_ms = 0;
   bool operator==(const ForcedRecovery&) const = default;
 };
 

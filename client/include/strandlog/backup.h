@@ -123,20 +123,23 @@ struct RecoverySpec {
   /// their records. That needs feature level 24, and deletes a faulty sole replica.
   std::vector<TopicPartition> may_start_empty = {};
   ArchiveUse archive = ArchiveUse::kRequired;  ///< only kRequired also takes its records
-  /// The recovery goes on without the partitions that make no progress for this long.
-  std::chrono::milliseconds patience = std::chrono::seconds(30);
+  /// The recovery leaves out the partitions that make no progress for this long.
+  std::chrono::milliseconds progress_timeout = std::chrono::seconds(30);
 };
 
 /// What the controller does after Admin::force_recovery() or Admin::write_off().
 struct RecoveryProgress {
   bool is_running = false;
   std::optional<Error> error = {};        ///< the cluster keeps trying
-  std::vector<std::string> omitted = {};  ///< what it has gone on without, and why
+  std::vector<std::string> omitted = {};  ///< what it has left out, and why
   /// The partitions that wait, each with its reason. Once it has ended, it has given up on those.
   std::vector<std::string> waiting = {};
   // Only the first result after the end has these, and only from the last controller:
   std::vector<std::string> recovered = {};  ///< such as "orders/0"
   std::vector<std::string> warnings = {};
+  /// Why the step after the partitions has taken too long. The cluster keeps trying, and this
+  /// result has `recovered` and `warnings` already.
+  std::string overdue = {};
 };
 
 }  // namespace strandlog::client

@@ -215,7 +215,7 @@ std::string unlisted_text(std::set<std::string> recovered,
 
 client::RecoverySpec spec_for(const Invocation& invocation, const Stranded& planned) {
   client::RecoverySpec spec{.archive = archive_use_of(invocation),
-                            .patience = invocation.values.duration("wait-timeout")};
+                            .progress_timeout = invocation.values.duration("wait-timeout")};
   for (const std::string& text : invocation.positionals) {
     const auto name = partition_name(text).value();  // check_partitions() has accepted it
     spec.partitions.push_back({name.topic, name.partition});
@@ -288,7 +288,10 @@ Result<Exit> force(Invocation& invocation) {
   // With --without-archive, the operator expects that.
   const bool lacks_state =
       watch.has_omitted_state() && archive_use_of(invocation) == client::ArchiveUse::kRequired;
-  if (!left.empty() || lacks_state) return Exit::kPartial;
+  if (!watch.overdue().empty())
+    invocation.note("the recovery " + watch.overdue() +
+                    "\n  the cluster keeps trying: see `strandlog health`");
+  if (!left.empty() || lacks_state || !watch.overdue().empty()) return Exit::kPartial;
   if (act || stranded->empty()) return Exit::kDone;
   invocation.note("dry run: nothing was discarded; add --yes to force recovery");
   return Exit::kUsage;
@@ -347,8 +350,8 @@ std::vector<Command> loss_commands() {
            asking({{Exit::kDone, "every affected partition has a leader"},
                    {Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing was discarded"},
                    {Exit::kPartial,
-                    "a partition that the plan did not show has no replica left, or a config was "
-                    "refused; the others have a leader"}}),
+                    "a partition that the plan did not show has no replica left, a config was "
+                    "refused, or a last step is overdue; the other partitions have a leader"}}),
        .handler = force},
       discard_command(),
   };

@@ -20,8 +20,10 @@ Result<Step> RecoveryWatch::look() {
   std::string words =
       progress.error ? "recovering configs and offsets: " + progress.error->text : "";
   for (const std::string& line : progress.waiting) words += (words.empty() ? "" : "\n") + line;
-  if (!progress.is_running) given_up_ = words;
-  if (!progress.is_running && words.empty()) return Step{true};
+  overdue_ = progress.overdue;
+  const bool has_ended = !progress.is_running || !overdue_.empty();
+  if (has_ended) given_up_ = words;
+  if (has_ended && words.empty()) return Step{true};
   return Step{false, words.empty() ? "recovering configs, offsets and transactions" : words};
 }
 

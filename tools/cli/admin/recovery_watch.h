@@ -21,12 +21,14 @@ class RecoveryWatch {
 
   const std::set<std::string>& recovered() const { return recovered_; }
   bool has_omitted_state() const { return !omitted_.empty(); }
+  /// See client::RecoveryProgress.
+  const std::string& overdue() const { return overdue_; }
 
  private:
   client::Admin& admin_;
   const client::RecoverySpec spec_;
   bool has_started_ = false;
-  std::string given_up_;
+  std::string given_up_, overdue_;
   std::set<std::string> recovered_, omitted_;
 };
 
