@@ -387,6 +387,7 @@ struct MetadataAnswer {
     bool lost = false;         ///< its store is gone
     bool faulty = false;       ///< out of service, as its broker told the answering one
     bool out_of_sync = false;  ///< as the partition's leader has announced
+    bool is_truncated = false;  ///< its journal has lost entries, so it cannot vote
     /// For Kafka's ISR, health and metrics.
     bool is_in_sync(bool is_broker_alive) const {
       return is_broker_alive && !lost && !faulty && !out_of_sync;

@@ -20,6 +20,14 @@ bool has_usable_majority(const BackupContext& context, const CatalogPartition& p
   return 2 * usable > std::ssize(partition.replicas);
 }
 
+bool can_elect(const BackupContext& context, const CatalogPartition& partition) {
+  const bool is_led = has_live_leader(context, partition);
+  const auto voting = std::ranges::count_if(partition.replicas, [&](const auto& one) {
+    return is_usable(context, one) && (is_led || !context.health.is_truncated(one));
+  });
+  return partition.written_off.empty() && 2 * voting > std::ssize(partition.replicas);
+}
+
 PartitionProgress waiting_for(std::string text) {
   return {ProgressState::kWaiting, std::move(text)};
 }
@@ -111,9 +119,8 @@ Async<PartitionProgress> advance_partition(BackupContext& context, wire::TopicPa
   auto checking = context.call(check);
   const auto allowed = co_await checking;
   if (!allowed.ok()) {
-    const bool can_elect = allowed.error().code == Code::kConflict &&
-                           partition.written_off.empty() && has_usable_majority(context, partition);
-    co_return can_elect ? PartitionProgress{} : waiting_for(allowed.error().text);
+    const bool is_done = allowed.error().code == Code::kConflict && can_elect(context, partition);
+    co_return is_done ? PartitionProgress{} : waiting_for(allowed.error().text);
   }
   if (takes_records && partition.written_off.empty()) {
     auto asking = ask_archive(context, where, false);

@@ -159,8 +159,12 @@ std::optional<wire::LifetimeReport> PeerHealth::lifetimes(BrokerId broker) const
 
 wire::MetadataAnswer::Replica PeerHealth::describe(const wire::CatalogReplica& replica,
                                                    const wire::LeaderNotice* leader) const {
-  return {replica.broker, replica.uid, catalog_.is_lost(replica), is_faulty(replica),
-          leader != nullptr && std::ranges::count(leader->out_of_sync, replica.uid) > 0};
+  return {replica.broker,
+          replica.uid,
+          catalog_.is_lost(replica),
+          is_faulty(replica),
+          leader != nullptr && std::ranges::count(leader->out_of_sync, replica.uid) > 0,
+          is_truncated(replica)};
 }
 
 bool PeerHealth::is_faulty(const wire::CatalogReplica& replica) const {

@@ -32,6 +32,19 @@ bool has_leader_without_majority(const Answered& metadata) {
   });
 }
 
+/// Its reachable replicas have lost entries, and an unreachable one may have those.
+bool waits_for_a_broker(const Answered& metadata, const Answered::Partition& partition) {
+  const auto& all = partition.replicas;
+  const auto can_vote = [&](const auto& one) {
+    return is_whole(metadata, one) && !one.is_truncated;
+  };
+  const auto is_away = [&](const auto& one) {
+    return !one.lost && !is_alive(metadata, one.broker);
+  };
+  return 2 * std::ranges::count_if(all, can_vote) <= std::ssize(all) &&
+         std::ranges::any_of(all, is_away);
+}
+
 /// What metadata alone tells of a partition that cannot elect a leader.
 StrandedPartition stranded_outline(const Answered& metadata, const std::string& topic,
                                    const Answered::Partition& partition) {
@@ -124,7 +137,8 @@ Result<std::vector<StrandedPartition>> AdminCore::list_stranded() {
     for (const auto& partition : topic.partitions) {
       if (!partition.created || has_leader(partition)) continue;
       const wire::TopicPartition where{topic.id, partition.partition};
-      const bool seems_whole = has_majority(*answer, partition);
+      const bool seems_whole =
+          has_majority(*answer, partition) && !waits_for_a_broker(*answer, partition);
       if (seems_whole && !is_stranded(*answer, where)) continue;  // it will elect one
       for (const auto& replica : partition.replicas) copies.push_back({replica.broker, where});
       found[where] = stranded_outline(*answer, topic.name, partition);

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 
 #include "store/engine/inspect.h"
 #include "tests/sim/client_process.h"
@@ -132,6 +133,42 @@ std::vector<std::string> no_journal_is_complete(uint64_t seed) {
     story.expect(now == intact, "I66: a record with a good copy is lost");
   }
   return story.cluster.violations();
+}
+
+TEST(JournalHoles, OfTwoVotersWaitForTheThirdAndTheRecoverySaysSo) {
+  Story story(5, without_checkpoints());
+  std::vector<size_t> holders;
+  for (size_t broker = 1; broker <= 5; ++broker) {
+    if (story.find_replica(broker, 0) != nullptr) holders.push_back(broker);
+  }
+  ASSERT_EQ(holders.size(), 3U);
+  story.wait_ms(1500);
+  const std::array before = {newest_commit(story.cluster.broker(holders[0])),
+                             newest_commit(story.cluster.broker(holders[1]))};
+  story.send(0, 5);
+  story.wait_ms(1500);
+  const std::array last = {newest_commit(story.cluster.broker(holders[0])),
+                           newest_commit(story.cluster.broker(holders[1]))};
+  // Later group commits show how far the logs had reached.
+  ASSERT_TRUE(story.cluster.admin().create_topic({.name = "later", .replication = 5}).ok());
+  story.wait_ms(1500);
+  for (const size_t broker : holders) story.kill(broker);
+  for (const size_t i : {0U, 1U}) {
+    erase_commits(story.cluster.broker(holders[i]), before.at(i), last.at(i));
+    story.start(holders[i]);
+  }
+  story.wait_ms(10'000);
+
+  const auto stranded = story.cluster.admin().list_stranded();
+  ASSERT_TRUE(stranded.ok());
+  EXPECT_TRUE(std::ranges::any_of(*stranded, [](const auto& one) {
+    return one.topic == "t" && one.partition == 0 && one.state == "broker_silent";
+  }));
+  EXPECT_FALSE(story.cluster.force_recovery({.progress_timeout = std::chrono::seconds(5)}));
+  story.start(holders[2]);
+  story.send(0, 1);
+  story.read();
+  EXPECT_EQ(story.end(), std::vector<std::string>());
 }
 
 // The only complete log has a corrupt body, and the others have lost their ends before that entry.
