@@ -9,6 +9,7 @@ namespace strandlog::broker {
 
 /// Time while the broker is unreachable counts in full, and a tenth of the time while it runs is
 /// subtracted. So a broker that keeps crashing reaches any limit, and occasional restarts do not.
+/// After an outage, the time until its replicas are in sync counts as well.
 class Absence {
  public:
   explicit Absence(Time now) : updated_(now), since_(now) {}
@@ -18,17 +19,27 @@ class Absence {
     constexpr int64_t kUptimePerAbsence = 10;
     const int64_t passed_us = now.us - updated_.us;
     updated_ = now;
-    if (is_reachable_) {
+    if (is_reachable_ && !is_catching_up_) {
       sum_us_ = std::max<int64_t>(sum_us_ - passed_us / kUptimePerAbsence, 0);
     } else if (!is_planned) {
       sum_us_ = std::min(sum_us_ + passed_us, limit_ms * 1000);
     }
-    has_reached_limit_ = sum_us_ >= limit_ms * 1000 || (has_reached_limit_ && sum_us_ > 0);
+    if (sum_us_ == 0 && is_reachable_ && !is_catching_up_) outages_ = 0;
+    has_reached_limit_ =
+        (sum_us_ >= limit_ms * 1000 && outages_ > 1) || (has_reached_limit_ && sum_us_ > 0);
     if (is_reachable == is_reachable_) return;
     // One long outage is no sign of another.
     if (is_reachable && outage_ms() >= limit_ms) *this = Absence(now);
     is_reachable_ = is_reachable;
+    is_catching_up_ = is_reachable && sum_us_ > 0;
+    outages_ += is_reachable ? 0 : 1;
     since_ = now;
+  }
+  bool is_catching_up() const { return is_catching_up_; }
+  /// A long copy after one outage is no sign of another either.
+  void note_caught_up(int64_t limit_ms) {
+    is_catching_up_ = false;
+    if (outages_ <= 1 && sum_ms() >= limit_ms) sum_us_ = 0;
   }
 
   /// Of the current outage; 0 while the broker is reachable.
@@ -42,7 +53,9 @@ class Absence {
   Time updated_;
   Time since_;
   int64_t sum_us_ = 0;
+  int64_t outages_ = 0;  ///< since the sum was 0
   bool is_reachable_ = true;
+  bool is_catching_up_ = false;
   bool has_reached_limit_ = false;
 };
 

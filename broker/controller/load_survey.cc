@@ -29,7 +29,33 @@ bool LoadSurvey::watch_brokers() {
     known = now;
     has_changed = true;
   }
+  if (turn_.now >= next_catch_up_check_) watch_catching_up();
   return has_changed;
+}
+
+// A few lagging replicas say more about their partitions than about the broker.
+void LoadSurvey::watch_catching_up() {
+  constexpr int64_t kCheckMs = 1000;
+  std::map<BrokerId, int64_t> in_sync_surplus;
+  for (const auto& [id, absence] : absences_) {
+    if (absence.is_catching_up()) in_sync_surplus[id] = 0;
+  }
+  if (in_sync_surplus.empty()) return;
+  next_catch_up_check_ = turn_.now.plus_ms(kCheckMs);
+  for (const auto& [id, topic] : catalog_.topics()) {
+    for (const CatalogPartition& partition : topic.partitions) {
+      const wire::LeaderNotice* leader = locator_.leader_of(partition.group);
+      if (leader == nullptr || is_internal_topic(topic.name)) continue;
+      for (const wire::CatalogReplica& replica : partition.replicas) {
+        const auto surplus = in_sync_surplus.find(replica.broker);
+        if (surplus == in_sync_surplus.end() || catalog_.is_lost(replica)) continue;
+        surplus->second += std::ranges::count(leader->out_of_sync, replica.uid) == 0 ? 1 : -1;
+      }
+    }
+  }
+  for (const auto& [id, surplus] : in_sync_surplus) {
+    if (surplus >= 0) absences_.at(id).note_caught_up(config_.replace_after_ms);
+  }
 }
 
 void LoadSurvey::on_sizes(const wire::ReportSizesRequest& report) {

@@ -78,6 +78,7 @@ class LoadSurvey {
   };
   static constexpr uint64_t kUnknownSize = UINT64_MAX;
 
+  void watch_catching_up();
   void add_partition(ClusterLoad& load, const wire::TopicPartition& where,
                      const CatalogPartition& partition);
   void add_other_bytes(ClusterLoad& load) const;
@@ -90,6 +91,7 @@ class LoadSurvey {
   const PeerHealth& health_;
   std::map<BrokerId, Reachability> brokers_;
   std::map<BrokerId, Absence> absences_;
+  Time next_catch_up_check_;
   std::map<TopicId, std::vector<uint64_t>> sizes_;
   std::map<wire::TopicPartition, Transfer> transfers_;
   wire::TopicPartition next_;

@@ -36,6 +36,7 @@ strandlog_test(broker_test
     controller/control_plane_test.cc
     controller/placement_test.cc
     controller/reassignment_test.cc
+    controller/absence_test.cc
     controller/reconciler_test.cc
     controller/refusals_test.cc
     controller/topic_changes_test.cc
