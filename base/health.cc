@@ -203,8 +203,25 @@ std::vector<Condition> conditions_in(const HealthFacts::Status& status) {
   return all;
 }
 
+void HealthFacts::Partitions::note_replicas(const std::string& topic, uint32_t partition,
+                                            size_t in_sync, size_t listed) {
+  const uint64_t spare = in_sync - std::min(in_sync, listed / 2 + 1);
+  if (survivable_failures && *survivable_failures <= spare) return;
+  survivable_failures = spare;
+  weakest = topic + "/" + std::to_string(partition);
+}
+
 HealthVerdict judge_health(const HealthFacts& facts) {
   HealthVerdict health;
+  if (facts.has_controller && facts.unlisted.empty()) {
+    const HealthFacts::Partitions& weaker =
+        facts.partitions.survivable_failures.value_or(UINT64_MAX) <
+                facts.catalog.survivable_failures.value_or(UINT64_MAX)
+            ? facts.partitions
+            : facts.catalog;
+    health.survivable_failures = weaker.survivable_failures.value_or(0);
+    health.weakest_partition = weaker.weakest;
+  }
   for (const HealthFacts::Broker& broker : facts.brokers) {
     if (broker.is_alive) {
       ++health.brokers_alive;

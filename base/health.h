@@ -30,6 +30,11 @@ struct HealthFacts {
     uint64_t leaderless = 0;
     uint64_t under_replicated = 0;  ///< a replica is missing or not in sync
     uint64_t internal = 0;          ///< those of `total` that store the consumer groups
+    /// How many more brokers can fail before one of them has no majority; nothing without any.
+    std::optional<uint64_t> survivable_failures = {};
+    std::string weakest = {};  ///< the first with that count, such as "orders/0"
+
+    void note_replicas(const std::string& topic, uint32_t partition, size_t in_sync, size_t listed);
   };
 
   std::vector<Broker> brokers;
@@ -58,6 +63,9 @@ struct HealthVerdict {
   std::vector<std::string> reasons;
   uint64_t brokers_alive = 0;
   std::vector<int32_t> disk_full;  ///< brokers that reject writes, or soon will
+  /// Any so many more brokers can fail, and every partition and the catalog keep a majority.
+  uint64_t survivable_failures = 0;
+  std::string weakest_partition;  ///< it survives no more than those; empty: it is not known
 };
 
 /// Unavailable: a partition or the catalog has no leader, or the topics cannot be listed. Degraded:

@@ -34,6 +34,8 @@ HealthFacts health_facts(ClusterReader& cluster, const Metadata& metadata) {
       counts.internal += topic.name == wire::kGroupsTopic ? 1 : 0;
       counts.leaderless += partition.leader == BrokerId{} ? 1 : 0;
       counts.under_replicated += is_under_replicated(metadata, partition) ? 1 : 0;
+      counts.note_replicas(topic.name, partition.partition, in_sync_count(metadata, partition),
+                           partition.replicas.size());
     }
   }
   return facts;
@@ -133,6 +135,8 @@ Result<Json> get_health(ClusterReader& cluster) {
               {"brokers_alive", verdict.brokers_alive},
               {"partitions", facts.partitions.total},
               {"leaderless", facts.partitions.leaderless},
+              {"survivable_failures", verdict.survivable_failures},
+              {"weakest_partition", verdict.weakest_partition},
               {"under_replicated", facts.partitions.under_replicated}};
 }
 

@@ -38,13 +38,16 @@ bool is_alive(const Metadata& metadata, BrokerId broker) {
   });
 }
 
-bool is_under_replicated(const Metadata& metadata, const Metadata::Partition& partition) {
-  const auto in_sync =
+size_t in_sync_count(const Metadata& metadata, const Metadata::Partition& partition) {
+  return static_cast<size_t>(
       std::ranges::count_if(partition.replicas, [&](const Metadata::Replica& replica) {
         return replica.is_in_sync(is_alive(metadata, replica.broker));
-      });
-  return strandlog::is_under_replicated(static_cast<size_t>(in_sync), partition.replicas.size(),
-                                        partition.copies);
+      }));
+}
+
+bool is_under_replicated(const Metadata& metadata, const Metadata::Partition& partition) {
+  return strandlog::is_under_replicated(in_sync_count(metadata, partition),
+                                        partition.replicas.size(), partition.copies);
 }
 
 std::vector<BrokerReply> ClusterReader::call_all(std::vector<BrokerId> brokers,

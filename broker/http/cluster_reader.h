@@ -177,6 +177,7 @@ Result<typename Answer::Item> only_item(const Result<Answer>& answer) {
 
 bool is_alive(const Metadata& metadata, BrokerId broker);
 /// A replica is missing or not in sync.
+size_t in_sync_count(const Metadata& metadata, const Metadata::Partition& partition);
 bool is_under_replicated(const Metadata& metadata, const Metadata::Partition& partition);
 
 }  // namespace strandlog::http

@@ -83,6 +83,9 @@ void PartitionCounts::add(const TopicDescription& topic) {
     if (topic.name == "__groups") ++internal;
     if (!partition.leader) ++leaderless;
     if (is_under_replicated(partition)) ++under_replicated;
+    const auto& all = partition.replicas;
+    note_replicas(topic.name, static_cast<uint32_t>(partition.partition),
+                  static_cast<size_t>(std::ranges::count_if(all, is_in_step)), all.size());
   }
 }
 

@@ -122,7 +122,8 @@ Result<ClusterHealth> Admin::health(HealthScope scope) {
   if (!findings.ok()) return findings.error();
   const HealthVerdict verdict = judge_health(facts_of(*findings, scope));
   return ClusterHealth{verdict.state == HealthState::kHealthy,
-                       verdict.state != HealthState::kUnavailable, verdict.reasons};
+                       verdict.state != HealthState::kUnavailable, verdict.reasons,
+                       verdict.survivable_failures};
 }
 
 }  // namespace strandlog::client

@@ -40,6 +40,19 @@ TEST(Health, IsHealthyWithoutAReason) {
   EXPECT_EQ(health.document["disk_full"], Json::array());
 }
 
+TEST(Health, CountsTheFailuresThatTheWeakestPartitionSurvives) {
+  auto findings = well();
+  findings.catalog.note_replicas("__catalog", 0, 5, 5);
+  EXPECT_EQ(judge(findings).margin, "can survive 2 broker failures (limited by __catalog/0)");
+  findings.partitions.note_replicas("orders", 0, 3, 3);
+  EXPECT_EQ(judge(findings).document["survivable_failures"], 1);
+  findings.partitions.note_replicas("orders", 1, 2, 3);
+  findings.partitions.note_replicas("orders", 2, 3, 3);
+  EXPECT_EQ(judge(findings).margin, "can survive 0 broker failures (limited by orders/1)");
+  findings.unlisted = "a timeout";
+  EXPECT_EQ(judge(findings).margin, "");
+}
+
 TEST(Health, IsDegradedByABrokerThatRefusesWrites) {
   auto findings = well();
   status(findings, 2).counters["disk_full"] = 1;

@@ -337,6 +337,8 @@ struct ClusterHealth {
   bool is_healthy = false;
   bool is_available = false;              ///< every partition has a leader
   std::vector<std::string> reasons = {};  ///< why it is not healthy
+  /// Any so many more brokers can fail, and every partition keeps a majority.
+  uint64_t survivable_failures = 0;
 };
 
 struct Histogram {

@@ -1,6 +1,8 @@
 // cluster, status, health: the cluster as a whole.
 #include "tools/cli/admin/cluster.h"
 
+#include <unistd.h>
+
 #include <chrono>
 #include <thread>
 
@@ -268,6 +270,9 @@ Result<Exit> health(Invocation& invocation) {
     TRY(invocation.check_cluster_id(client));  // it may be up only now
   std::string text = measured->state() + "\n";
   for (const auto& reason : measured->reasons) text += "  " + printable(reason) + "\n";
+  // Scripts compare the whole output with "healthy".
+  if (!measured->margin.empty() && (invocation.verbose || ::isatty(STDOUT_FILENO) != 0))
+    text += "  " + measured->margin + "\n";
   invocation.print({.document = measured->document, .table = text, .names = {measured->state()}});
   return measured->exit;
 }
@@ -336,6 +341,7 @@ std::vector<Command> cluster_commands() {
        .json =
            R"({"state":"healthy|degraded|unavailable","cluster","brokers","brokers_alive",)"
            R"("disk_full":[broker,…],"partitions","leaderless","under_replicated","catalog_leader",)"
+           R"("survivable_failures","weakest_partition",)"
            R"("reasons":[…]}, with --if-stop also "without_majority":["TOPIC/PARTITION",…])",
        .exits = asking({{Exit::kDone, "healthy"},
                         {Exit::kUnreachable, "no broker is reachable"},

@@ -75,6 +75,7 @@ class ClusterOverview {
     report_.document["health"] = health.document;
     const bool has_more = health.reasons.size() > kShownReasons;
     add_lines(health.state() + (has_more ? " (see: strandlog health), " : ", ") + controller);
+    if (!health.margin.empty()) add_lines("  " + health.margin);
     for (size_t i = 0; i < std::min(kShownReasons, health.reasons.size()); ++i)
       add_lines("  " + printable(health.reasons[i]));
     return {};

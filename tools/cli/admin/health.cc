@@ -1,6 +1,8 @@
 // Health: from what a cluster says about itself to a verdict with reasons.
 #include "tools/cli/admin/health.h"
 
+#include "base/quantity_text.h"
+
 namespace strandlog::tools {
 
 std::string Health::state() const {
@@ -13,6 +15,9 @@ Health judge(const HealthFindings& findings) {
   if (verdict.state == HealthState::kDegraded) health.exit = Exit::kDegraded;
   if (verdict.state == HealthState::kUnavailable) health.exit = Exit::kUnavailable;
   health.reasons = verdict.reasons;
+  if (!verdict.weakest_partition.empty())
+    health.margin = "can survive " + counted(verdict.survivable_failures, "broker failure") +
+                    " (limited by " + verdict.weakest_partition + ")";
   if (findings.in_danger.counts_min_in_sync)
     health.reasons.emplace_back(
         "min.insync.replicas asks for more than a majority: lower it before the stop");
@@ -24,6 +29,8 @@ Health judge(const HealthFindings& findings) {
                      {"partitions", findings.partitions.total},
                      {"leaderless", findings.partitions.leaderless},
                      {"under_replicated", findings.partitions.under_replicated},
+                     {"survivable_failures", verdict.survivable_failures},
+                     {"weakest_partition", verdict.weakest_partition},
                      {"catalog_leader", findings.cluster.catalog_leader},
                      {"reasons", health.reasons}};
   if (findings.in_danger.broker)

@@ -15,6 +15,7 @@ using client::HealthFindings, client::InDanger, client::PartitionCounts, client:
 struct Health {
   Exit exit = Exit::kDone;  ///< kDone, kDegraded or kUnavailable
   std::vector<std::string> reasons;
+  std::string margin;  ///< a line about the failures that it can survive; empty: not known
   Json document;
 
   std::string state() const;
