@@ -23,7 +23,8 @@ bool Replicas::is_paced(const Replica& replica, const raft::Send& send) const {
   constexpr uint64_t kNearlyAll = 64;  // entries
   if (replica.group->membership().is_voter(send.to)) return false;
   const Index next = send.prev.plus(1), last = replica.group->last();
-  if (send.prev.plus(kNearlyAll) < last) return true;
+  const bool predates_learner = next < replica.group->membership().index;
+  if (predates_learner || send.prev.plus(kNearlyAll) < last) return true;
   return next != last && !store_.is_in_memory(replica.spec.uid, next);
 }
 

@@ -255,6 +255,19 @@ TEST(Growth, ThatAnOperatorAsksForOutlastsAJoiner) {
   }
 }
 
+TEST(Growth, ObeysTheRateLimitForAShortLogInMemory) {
+  Unattended run({.configure = [](auto& config) {
+    config.restore_bytes_per_second = 1000;
+    config.settled_append_bytes = 1000;
+  }});
+  run.create("t", 1, 1);
+  run.set_traffic(false);
+  ASSERT_TRUE(run.cluster.admin().set_replication("t", 2).ok());
+  run.wait_ms(3000);
+  EXPECT_EQ(run.holders("t").size(), 1U) << "6 kB were copied within 3 seconds";
+  run.expect_soon([&] { return run.holders("t").size() == 2; }, "the copy does not end");
+}
+
 TEST(Growth, ObeysBothPauses) {
   for (const auto pause :
        {&client::AdminCore::pause_balancing, &client::AdminCore::pause_repairs}) {
