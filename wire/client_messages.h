@@ -260,6 +260,7 @@ struct MoveReplicaRequest {
   TopicPartition where;
   BrokerId from, to;
   bool dry_run = false;  ///< only says whether it could begin
+  bool needs_majority = false;  ///< a recovery adds its empty replica without one
   bool operator==(const MoveReplicaRequest&) const = default;
 };
 

@@ -195,6 +195,13 @@ OperatorRequests::Planned OperatorRequests::plan_for(
   if (to == catalog_.brokers().end()) {
     return Error{Code::kNotFound, "the cluster has no " + name_of(request.to)};
   }
+  const auto lost = std::ranges::count_if(
+      partition->replicas, [this](const auto& one) { return catalog_.is_lost(one); });
+  if (request.needs_majority && 2 * lost >= std::ssize(partition->replicas)) {
+    return Error{
+        Code::kConflict,
+        name + " has lost its majority, so no move can finish: see `strandlog restore plan`"};
+  }
   // If every replica is lost or faulty, a new one on the same broker can take the archive's
   // records.
   const bool starts_over = request.to == request.from &&

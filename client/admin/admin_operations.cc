@@ -163,7 +163,8 @@ Result<void> AdminCore::move_replica(const std::string& topic, int32_t partition
                                      int32_t to, bool dry_run) {
   auto place = find_partition(topic, partition);
   if (!place.ok()) return place.error();
-  return operate(wire::MoveReplicaRequest{place->where, broker_of(from), broker_of(to), dry_run});
+  return operate(
+      wire::MoveReplicaRequest{place->where, broker_of(from), broker_of(to), dry_run, true});
 }
 
 Result<void> AdminCore::cancel_move(const std::string& topic, int32_t partition) {

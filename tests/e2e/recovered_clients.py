@@ -73,6 +73,20 @@ def test_a_recovery_without_its_restore_point_exits_7_and_finishes_later(tmp_pat
         c.await_health(k)
 
 
+def test_a_partition_without_replicas_cannot_be_moved():
+    with Daemons(3) as k:
+        start_all(k)
+        k.on_cluster("topic", "create", "single", "-p", "1", "-r", "1")
+        holder = k.leader("single")
+        k.stop(holder)
+        shutil.rmtree(k.data(holder))
+        start(k, holder)
+        c.wait_for("a plan", lambda: b"no replica" in k.on_cluster("restore", "plan", code=None).stdout)
+        words = ["partition", "move", "single/0", f"--from={holder}", f"--to={holder % 3 + 1}", "--yes"]
+        refused = k.on_cluster(*words, code=None)
+        assert refused.code != 0 and b"lost its majority" in refused.stderr
+
+
 def test_a_topic_is_restored_while_a_broker_is_down(tmp_path):
     archive = f"--archive.url=file://{tmp_path}"
     with Daemons(3) as k:
