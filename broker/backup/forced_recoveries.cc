@@ -181,13 +181,21 @@ Async<> ForcedRecoveries::create_restore_point() {
 
 void ForcedRecoveries::report(wire::BackupAnswer::Recovery& progress) {
   progress.is_running |= is_running();
+  std::map<std::string, std::pair<std::string, size_t>> by_reason;  // the first, and how many more
   for (const auto& [name, reason] : waiting_) {
+    if (const auto [at, is_new] = by_reason.try_emplace(reason, name, 0); !is_new)
+      ++at->second.second;
+  }
+  for (const auto& [reason, partitions] : by_reason) {
     if (progress.waiting.size() == kMaxReportedReasons) {
       progress.waiting.push_back("and " +
-                                 counted(waiting_.size() - kMaxReportedReasons, "more partition"));
+                                 counted(by_reason.size() - kMaxReportedReasons, "more reason"));
       break;
     }
-    progress.waiting.push_back(std::string(name).append(": ").append(reason));
+    std::string line = partitions.first;
+    if (partitions.second > 0)
+      line.append(" and ").append(counted(partitions.second, "more partition"));
+    progress.waiting.push_back(line.append(": ").append(reason));
   }
   progress.overdue = overdue_;
   if (progress.is_running && overdue_.empty()) return;

@@ -75,7 +75,7 @@ void offer_restore(const StateMove& move, const store::TopicPoint& source, const
     return changes.note(effects::kLost, "topic", source.name, what + ", and it was not archived");
   std::string command =
       "strandlog backup restore-topic " + source.name + " --archive " + move.image.archive;
-  if (move.catalog.topic_named(source.name) != nullptr) command += " --as NEW-NAME";
+  if (move.catalog.topic_named(source.name) != nullptr) command += " --as NEW-NAME --offsets";
   changes.note(effects::kRestorable, "topic", source.name,
                what + ": afterwards, run `" + command + "`");
 }

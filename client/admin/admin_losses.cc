@@ -158,7 +158,19 @@ Result<std::vector<StrandedPartition>> AdminCore::list_stranded() {
     if (place != found.end()) add_copy(item, place->second);
   }
   std::vector<StrandedPartition> out;
-  for (auto& [where, stranded] : found) out.push_back(std::move(stranded));
+  // The catalog is ready only once every broker has responded, so the others have new disks.
+  const auto own = found.find({});
+  const bool have_all_responded =
+      answer->catalog_leader == BrokerId{} && own != found.end() && own->second.state == "ready";
+  for (auto& [where, stranded] : found) {
+    std::erase_if(stranded.silent, [&, &lost = stranded.lost](int32_t broker) {
+      const bool has_new_disk =
+          have_all_responded && !is_alive(*answer, BrokerId{static_cast<uint64_t>(broker)});
+      if (has_new_disk) lost.push_back(broker);
+      return has_new_disk;
+    });
+    out.push_back(std::move(stranded));
+  }
   return out;
 }
 

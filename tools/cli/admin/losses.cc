@@ -112,12 +112,27 @@ std::string quarantined_text(const Stranded& stranded) {
          "this on its broker:\n  strandlog log cat DIRECTORY TOPIC -o jsonl\n";
 }
 
-/// `effects` gets the text about configs, offsets, jobs and access.
-Report stranded_report(const Stranded& stranded, const LastRecords& last, ArchivedRecords& archive,
-                       std::string& effects) {
-  Report report{.document = Json::array()};
+using PlanRows = std::vector<std::vector<std::string>>;
+
+std::string plan_table(const PlanRows& rows) {
   Table table(
       {"PARTITION", "LOST ON", "UNREACHABLE", "LEFT ON", "LAST RECORD", "ARCHIVE", "STATE"});
+  for (const auto& row : rows) table.add(row);
+  return table.text();
+}
+
+/// The rows of the plan, with the states that the recovery has left.
+std::string result_table(PlanRows rows, const Stranded& left) {
+  std::map<std::string, std::string> states;
+  for (const auto& one : left) states[stranded_name(one)] = what_to_do(one.state);
+  for (auto& row : rows) row.back() = states.try_emplace(row.front(), "recovered").first->second;
+  return plan_table(rows);
+}
+
+/// `effects` gets the text about configs, offsets, jobs and access.
+Report stranded_report(const Stranded& stranded, const LastRecords& last, ArchivedRecords& archive,
+                       std::string& effects, PlanRows& rows) {
+  Report report{.document = Json::array()};
   for (const auto& partition : stranded) {
     Json left = Json::array();
     std::pair<int64_t, std::string> furthest = {-1, "-"};  // its end, and when that was sent
@@ -141,15 +156,16 @@ Report stranded_report(const Stranded& stranded, const LastRecords& last, Archiv
                                {"state", partition.state},
                                {"quarantined", quarantined_json(partition)}});
     report.names.push_back(stranded_name(partition));
-    table.add({stranded_name(partition), numbers_text(partition.lost),
-               numbers_text(partition.silent), copies_text(partition.left), furthest.second,
-               has_archived ? "up to " + std::to_string(*archived) : (archived ? "-" : "unknown"),
-               (has_archived && partition.state == "no_copy") || starts_over(partition)
-                   ? "ready for forced recovery from the archive"
-                   : what_to_do(partition.state)});
+    rows.push_back(
+        {stranded_name(partition), numbers_text(partition.lost), numbers_text(partition.silent),
+         copies_text(partition.left), furthest.second,
+         has_archived ? "up to " + std::to_string(*archived) : (archived ? "-" : "unknown"),
+         (has_archived && partition.state == "no_copy") || starts_over(partition)
+             ? "ready for forced recovery from the archive"
+             : what_to_do(partition.state)});
   }
   report.table = stranded.empty() ? "every partition has a majority of its replicas\n"
-                                  : table.text() + quarantined_text(stranded);
+                                  : plan_table(rows) + quarantined_text(stranded);
   if (stranded.size() == 1 && stranded.front().topic == "__catalog") {
     report.table +=
         "Until the catalog is recovered, topics can be missing from this list. `restore force "
@@ -186,8 +202,9 @@ Result<Exit> plan(Invocation& invocation) {
   if (!stranded.ok()) return explained(invocation, stranded.error());
   ArchivedRecords archive(admin, client::ArchiveUse::kRequired);
   std::string effects;
+  PlanRows rows;
   Report report =
-      stranded_report(*stranded, last_records(client, admin, *stranded), archive, effects);
+      stranded_report(*stranded, last_records(client, admin, *stranded), archive, effects, rows);
   report.table += effects;
   invocation.print(report);
   return Exit::kDone;
@@ -261,8 +278,10 @@ Result<Exit> force(Invocation& invocation) {
   const bool act = invocation.values.flag("yes");
   ArchivedRecords archive(admin, archive_use_of(invocation));
   std::string effects;
-  Report report = stranded_report(
-      *stranded, act ? LastRecords() : last_records(client, admin, *stranded), archive, effects);
+  PlanRows rows;
+  Report report =
+      stranded_report(*stranded, act ? LastRecords() : last_records(client, admin, *stranded),
+                      archive, effects, rows);
   if (!act && !stranded->empty()) {
     report.table +=
         "Forced recovery permanently discards any records after the end of the longest surviving "
@@ -279,6 +298,7 @@ Result<Exit> force(Invocation& invocation) {
   RecoveryWatch watch(admin, spec_for(invocation, *stranded));
   if (act) {
     ASSIGN(left, watch_recovery(invocation, admin, watch));
+    if (!rows.empty()) report.table = result_table(rows, left) + quarantined_text(*stranded);
     report.table += unlisted_text(watch.recovered(), report.names);
   }
   if (act && !stranded->empty() && left.empty())

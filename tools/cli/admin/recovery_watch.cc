@@ -19,9 +19,9 @@ Result<Step> RecoveryWatch::look() {
   recovered_.insert(progress.recovered.begin(), progress.recovered.end());
   std::string words =
       progress.error ? "recovering configs and offsets: " + progress.error->text : "";
+  const bool has_ended = !progress.is_running || !progress.overdue.empty();
   for (const std::string& line : progress.waiting) words += (words.empty() ? "" : "\n") + line;
   overdue_ = progress.overdue;
-  const bool has_ended = !progress.is_running || !overdue_.empty();
   if (has_ended) given_up_ = words;
   if (has_ended && words.empty()) return Step{true};
   return Step{false, words.empty() ? "recovering configs, offsets and transactions" : words};

@@ -97,7 +97,8 @@ std::string text_or_dash(const std::optional<int32_t>& number) {
 
 void add_move(Report& report, Table& table, client::MoveDescription move, uint64_t rate,
               const MoveNews& news) {
-  if (news.lacks_room && move.state == "queued") move.state = "no_room";
+  if (news.lacks_room && (move.state == "queued" || move.state == "broker_silent"))
+    move.state = "no_room";
   const bool is_known = move.under_way && news.started_ms;
   const uint64_t left = move.bytes_wanted - std::min(move.bytes, move.bytes_wanted);
   const Json eta = rate > 0 ? Json(left / rate) : Json();

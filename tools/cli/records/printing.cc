@@ -1,6 +1,8 @@
 // Reading a topic for its eyes alone.
 #include "tools/cli/records/printing.h"
 
+#include <span>
+
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
 #include "tools/cli/frame/last_records.h"
@@ -17,6 +19,14 @@ using Kind = PositionText::Kind;
 constexpr size_t kReadAtOnce = 5000;
 constexpr milliseconds kReadWait{200};
 constexpr milliseconds kLookEvery{5000};
+
+/// A read that ends with `taken` has not missed what lies after those.
+void drop_later_gaps(std::span<const ConsumedRecord> taken,
+                     std::vector<client::ConsumerEvent>& events) {
+  std::map<TopicPartition, int64_t> last;
+  for (const ConsumedRecord& record : taken) last[record.where] = record.offset;
+  std::erase_if(events, [&](const auto& event) { return is_gap_from(event, last[event.where]); });
+}
 
 }  // namespace
 
@@ -101,11 +111,13 @@ Result<void> Printing::read_all() {
   auto last_progress = Clock::now();
   milliseconds wait{0};
   while (!finished_ && !interrupted() && !invocation_.out->stopped()) {
-    if (reading_.count && written_ >= *reading_.count) return {};
+    if (has_enough()) return {};
     look_for_partitions();
     ASSIGN(const auto polled, poll(consumer_, kReadAtOnce, wait));
-    const std::vector<client::ConsumerEvent> events = in_range(polled.events);
-    for (const auto& record : polled.records) take(record);
+    std::vector<client::ConsumerEvent> events = in_range(polled.events);
+    auto unread = polled.records.begin();
+    for (; unread != polled.records.end() && !has_enough(); ++unread) take(*unread);
+    if (has_enough()) drop_later_gaps({polled.records.begin(), unread}, events);
     for (const auto& event : events) TRY(misses_.take(event));
     if (!polled.records.empty() || !polled.events.empty()) TRY(drop_finished());
     const auto now = Clock::now();
@@ -224,7 +236,6 @@ Error Printing::stalled() const {
 }
 
 void Printing::take(const ConsumedRecord& record) {
-  if (reading_.count && written_ >= *reading_.count) return;
   if (reading_.to) {
     const auto bound = bounds_.find(record.where);
     if (bound == bounds_.end()) return;

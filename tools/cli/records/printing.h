@@ -57,6 +57,7 @@ class Printing {
   std::vector<client::ConsumerEvent> in_range(std::vector<client::ConsumerEvent> events) const;
   void look_for_partitions();
   void read_new(uint32_t partitions);
+  bool has_enough() const { return reading_.count && written_ >= *reading_.count; }
   bool has_moved();
   void give_up_on_transactions();
   Error stalled() const;
