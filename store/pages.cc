@@ -10,8 +10,18 @@
 #include <mutex>
 #include <set>
 
+#include "base/log.h"
+
 namespace strandlog::store {
 namespace {
+
+/// Nothing could be acknowledged without the memory, and a restart recovers from the journal.
+[[noreturn]] void stop_without_memory(uint64_t bytes) {
+  LOG(kError, "out of memory: lower memory.budget, or raise the limit of the process",
+      kv("bytes", bytes));
+  flush_log();
+  std::abort();
+}
 
 /// Hands out halves of huge pages. A page goes back to the kernel when both are free.
 class HugePages {
@@ -27,7 +37,7 @@ class HugePages {
     if (!free_.empty()) return free_.extract(free_.begin()).value();
     void* mapped =
         ::mmap(nullptr, 2 * kWhole, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    CHECK(mapped != MAP_FAILED);
+    if (mapped == MAP_FAILED) stop_without_memory(kWhole);
     const size_t before = (kWhole - reinterpret_cast<uintptr_t>(mapped) % kWhole) % kWhole;
     uint8_t* page = static_cast<uint8_t*>(mapped) + before;
     if (before > 0) ::munmap(mapped, before);
@@ -67,7 +77,7 @@ std::unique_ptr<Pages> Pages::lasting(uint64_t bytes) {
 Pages::Pages(uint64_t bytes)
     : bytes_(page_up(bytes)),
       memory_(static_cast<uint8_t*>(std::aligned_alloc(kPageBytes, page_up(bytes))), Free{false}) {
-  CHECK(memory_ != nullptr);
+  if (memory_ == nullptr) stop_without_memory(bytes_);
 }
 
 void Pages::discard() {

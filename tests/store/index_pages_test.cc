@@ -3,12 +3,17 @@
 
 #include <gtest/gtest.h>
 
+#include "store/pages.h"
 #include "store/segment/segment_reads.h"
 #include "tests/store/scan_segment.h"
 #include "tests/store/segment_builder.h"
 
 namespace strandlog::store {
 namespace {
+
+TEST(Pages, ThatCannotBeAllocatedAreALackOfMemory) {
+  EXPECT_DEATH(Pages(uint64_t{1} << 60), "out of memory|allocation-size-too-big");
+}
 
 /// A segment of about 700 KiB that has ended.
 struct Ended {
