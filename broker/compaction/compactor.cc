@@ -144,14 +144,15 @@ void Compactor::on_elected(Uid uid) {
 
 void Compactor::look_around() {
   const Time now = context_.turn.now;
-  if (now >= next_report_) report_corruption();
+  if (now >= next_report_) {
+    report_corruption();
+    watch_room();
+  }
   if (looking_.start(now, context_.config.cleaner.backoff_ms, context_.catalog.shared_version())) {
     std::erase_if(known_, [this](const auto& entry) {
       const Replica* replica = context_.replicas.find(entry.first);
       return !entry.second.is_queued && (!rule_for(replica) || !replica->leads());
     });
-    context_.metrics.counters[counter_name("compactions_without_room")] = static_cast<uint64_t>(
-        std::ranges::count_if(known_, [](const auto& entry) { return entry.second.lacks_room; }));
     context_.metrics.counters[counter_name("compactions_failing")] =
         static_cast<uint64_t>(std::ranges::count_if(known_, [](const auto& entry) {
           return entry.second.failures >= 3 && !entry.second.lacks_room &&
@@ -340,6 +341,31 @@ void Compactor::on_lost(const Replica& replica, Index first, Offset next) {
   pass_->scan()->skip_lost(first, next);
 }
 
+uint64_t Compactor::least_room(Uid uid) const {
+  uint64_t least = UINT64_MAX;
+  const Replica* replica = context_.replicas.find(uid);
+  if (replica == nullptr || !replica->leads()) return 0;
+  for (const raft::Member& member : replica->group->membership().all()) {
+    if (const wire::SpaceReport* space = context_.health.space(member.broker))
+      least = std::min(least, space->disk_room);
+  }
+  return least;
+}
+
+// Each attempt reads all dirty records, so only much more room ends the pause after a failure.
+void Compactor::watch_room() {
+  uint64_t waiting = 0;
+  for (auto& [uid, known] : known_) {
+    if (known.lacks_room && least_room(uid) / 2 > known.room + context_.config.cleaner.step_bytes) {
+      known.lacks_room = false;
+      known.failures = 0;
+      known.retry_at = {};
+    }
+    waiting += known.lacks_room ? 1 : 0;
+  }
+  context_.metrics.counters[counter_name("compactions_without_room")] = waiting;
+}
+
 void Compactor::report_corruption() {
   next_report_ = context_.turn.now.plus_ms(kReportCorruptionMs);
   for (auto& [uid, known] : known_) {
@@ -409,6 +435,7 @@ void Compactor::fail(Uid uid, const Error& error) {
   known.retry_at = context_.turn.now.plus_ms(context_.config.cleaner.backoff_ms
                                              << std::min(++known.failures, kMaxBackoffDoublings));
   known.lacks_room = error.code == Code::kDiskFull;
+  known.room = least_room(uid);
   // A client would retry kDiskFull, and each attempt reads all dirty records.
   if (known.requested)
     known.outcome = Error{known.lacks_room ? Code::kConflict : error.code, error.text};

@@ -43,6 +43,7 @@ class Compactor {
     bool has_backlog = false;  ///< the last pass was partial
     int failures = 0;          ///< since the last step
     bool lacks_room = false;   ///< the reason of the last failure
+    uint64_t room = 0;         ///< on the fullest of its disks, at that time
     /// Passes stop at corrupt records, which end at this offset. Without them, an older value of
     /// their keys would become the latest.
     std::optional<Offset> corrupt_end;
@@ -70,6 +71,8 @@ class Compactor {
   /// No replica can read the entries from `first` up to offset `next`.
   void on_lost(const Replica& replica, Index first, Offset next);
   void report_corruption();
+  uint64_t least_room(Uid uid) const;
+  void watch_room();
   void charge(uint64_t bytes, const char* counter);
   void finish(const Replica& replica);
   void fail(Uid uid, const Error& error);

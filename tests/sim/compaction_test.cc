@@ -149,6 +149,26 @@ TEST(Compaction, AFollowerWithoutRoomStopsItBeforeItWrites) {
   });
 }
 
+TEST(Compaction, StopsReportingALackOfRoomOnceThereIsSome) {
+  tell([] {
+    broker::BrokerConfig config = CompactedStory::in_small_steps();
+    config.store.segment_bytes = 64U << 20;
+    config.cleaner = {.backoff_ms = 15'000, .step_bytes = 200'000};
+    CompactedStory story(config, 1, 3000);
+    (void)story.cluster.admin().transfer_leader("c", 0, 1).ok();
+    story.disk(2).leave_free(config.store.reserve_bytes + 4'500'000);
+    story.wait_ms(5000);
+    story.begin();
+    story.cluster.wait_for(60'000, [&] { return story.total("compaction_failures_total") > 0; });
+    story.wait_ms(1500);
+    story.expect(story.counter(1, "compactions_without_room") == 1, "the lack is shown late");
+    story.disk(2).set_capacity(store::FakeDisk::kAmple);
+    story.wait_ms(8000);
+    story.expect(story.counter(1, "compactions_without_room") == 0, "the lack is still shown");
+    return story.end();
+  });
+}
+
 TEST(Compaction, DoesNotWaitForAFullSegmentWhenADiskFills) {
   tell([] {
     broker::BrokerConfig config = CompactedStory::in_small_steps();
