@@ -39,10 +39,10 @@ Async<wire::BackupAnswer::Recovery> ask_archive(BackupContext& context, wire::To
   const CatalogTopic* topic = context.catalog.topic(where.topic);
   if (topic == nullptr) co_return Error{Code::kNotFound, "the topic was deleted"};
   const CatalogPartition& partition = topic->partitions[where.partition];
-  BrokerId broker = partition.move && !dry_run ? partition.move->to.broker : BrokerId{};
-  for (const wire::CatalogReplica& replica : partition.replicas) {
-    if (is_usable(context, replica)) broker = replica.broker;
-  }
+  const std::vector<wire::CatalogReplica> copies = partition.copies_made();  // the voters first
+  const auto usable =
+      std::ranges::find_if(copies, [&](const auto& one) { return is_usable(context, one); });
+  const BrokerId broker = usable != copies.end() ? usable->broker : BrokerId{};
   const wire::BackupRequest request{.action = wire::BackupRequest::Action::kRecover,
                                     .number = where.partition,
                                     .topic = topic->name,
@@ -96,7 +96,7 @@ Async<PartitionProgress> advance_partition(BackupContext& context, wire::TopicPa
   // Groups cannot be deleted like a topic, so their partition starts over even without an archive.
   const bool is_of_groups = topic->name == wire::kGroupsTopic;
   const bool takes_records = archive == wire::ArchiveUse::kRequired && !is_of_groups;
-  const bool has_no_copy = std::ranges::all_of(partition.replicas, [&](const auto& one) {
+  const bool has_no_copy = std::ranges::all_of(partition.copies_made(), [&](const auto& one) {
     return context.catalog.is_lost(one) ||
            (may_start_empty && partition.replicas.size() == 1 && context.health.is_faulty(one));
   });
@@ -109,7 +109,7 @@ Async<PartitionProgress> advance_partition(BackupContext& context, wire::TopicPa
       starts_over = archived->end > Offset{};
     }
     if (!starts_over) co_return PartitionProgress{};
-    if (!partition.move) {
+    if (!partition.move || context.catalog.has_dead_move(partition)) {
       AWAIT_ASSIGN(const PartitionProgress added, add_empty_replica(context, where, partition));
       co_return added;
     }

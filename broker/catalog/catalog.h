@@ -271,6 +271,8 @@ class Catalog {
   Index last_subscription_id() const { return applied_.plus(subscription_base_); }
   /// Whether a replica of this topic, or of any when it is nil, is to be destroyed.
   bool is_doomed(const TopicId& topic, Uid uid) const;
+  /// Its learners' disks are lost, and only a leader could end it. A forced recovery replaces it.
+  bool has_dead_move(const CatalogPartition& partition) const;
   /// A partition or a tombstone names the replica.
   bool knows(const wire::TopicPartition& where, Uid uid) const;
   /// The catalog does not know the replica, and no later command can name it.

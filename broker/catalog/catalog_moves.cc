@@ -27,10 +27,24 @@ bool Catalog::accepts_second(const wire::catalog::MoveReplica& command,
          second.store != partition.replicas.front().store;
 }
 
+bool Catalog::has_dead_move(const CatalogPartition& partition) const {
+  return feature_level_ >= kLevelSalvage && partition.move && partition.move->cancelled &&
+         std::ranges::all_of(partition.move->learners(), [&](const auto& learner) {
+           return is_lost(learner) || !partition.made.contains(learner.uid);
+         });
+}
+
 // One at a time for a partition.
 void Catalog::apply_one(const wire::catalog::MoveReplica& command) {
   CatalogPartition* partition = find(command.where);
   if (!partition || partition->creation != command.creation || !partition->created) return;
+  if (command.held_until_ms != 0 && has_dead_move(*partition)) {
+    // The learners may have become voters, so their stores must not return.
+    for (const wire::CatalogReplica& learner : partition->move->learners()) {
+      if (partition->made.contains(learner.uid)) written_off_.insert(learner.store);
+    }
+    drop_move(command.where, *partition);
+  }
   if (partition->move) return;
   bool comes = command.to.uid != Uid{};
   if (comes && (command.to.uid < next_uid_ || is_lost(command.to))) return;

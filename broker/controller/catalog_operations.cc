@@ -182,7 +182,12 @@ OperatorRequests::Planned OperatorRequests::plan_for(
       move->to.broker == request.to) {
     return {std::nullopt};  // it is on its way
   }
-  if (!partition->created || move) {
+  const bool has_no_voter = std::ranges::all_of(partition->replicas, [this](const auto& one) {
+    return catalog_.is_lost(one) || health_.is_faulty(one);
+  });
+  const bool replaces_move =
+      !request.needs_majority && has_no_voter && catalog_.has_dead_move(*partition);
+  if (!partition->created || (move && !replaces_move)) {
     return Error{Code::kConflict,
                  name + " is already being created or moved; wait for that to finish: " +
                      "strandlog restore status"};
@@ -204,10 +209,7 @@ OperatorRequests::Planned OperatorRequests::plan_for(
   }
   // If every replica is lost or faulty, a new one on the same broker can take the archive's
   // records.
-  const bool starts_over = request.to == request.from &&
-                           std::ranges::all_of(partition->replicas, [this](const auto& one) {
-                             return catalog_.is_lost(one) || health_.is_faulty(one);
-                           });
+  const bool starts_over = request.to == request.from && has_no_voter;
   if (partition->on(request.to) && !starts_over) {
     return Error{Code::kConflict, name + " already has a replica on " + name_of(request.to)};
   }

@@ -45,6 +45,13 @@ bool waits_for_a_broker(const Answered& metadata, const Answered::Partition& par
          std::ranges::any_of(all, is_away);
 }
 
+std::vector<BrokerId> learners_of(const Answered::Partition& partition) {
+  std::vector<BrokerId> brokers;
+  if (partition.move && partition.move->made) brokers.push_back(partition.move->to);
+  if (partition.move && partition.move->second_made) brokers.push_back(partition.move->second_to);
+  return brokers;
+}
+
 /// What metadata alone tells of a partition that cannot elect a leader.
 StrandedPartition stranded_outline(const Answered& metadata, const std::string& topic,
                                    const Answered::Partition& partition) {
@@ -100,8 +107,12 @@ void add_copy(const wire::DescribePartitionsAnswer::Item& item, StrandedPartitio
                                static_cast<int64_t>(log->end.value)});
   }
   if (item.replicas.size() != 1) return;
+  const int32_t broker = number_of(item.replicas[0].broker);
+  const bool is_learner = std::ranges::count(out.lost, broker) == 0 &&
+                          std::ranges::count(out.left, broker, &SurvivingCopy::broker) == 0;
+  if (is_learner && out.state == "ready") out.left.push_back({broker, 0, 0});
   for (SurvivingCopy& copy : out.left) {
-    if (copy.broker != number_of(item.replicas[0].broker)) continue;
+    if (copy.broker != broker) continue;
     copy.end = static_cast<int64_t>(item.end.value);
     copy.bytes = item.bytes;
   }
@@ -142,10 +153,14 @@ Result<std::vector<StrandedPartition>> AdminCore::list_stranded() {
       if (seems_whole && !is_stranded(*answer, where)) continue;  // it will elect one
       for (const auto& replica : partition.replicas) copies.push_back({replica.broker, where});
       found[where] = stranded_outline(*answer, topic.name, partition);
-      if (seems_whole) {
-        if (partition.move) found[where].lost.push_back(number_of(partition.move->to));
-        found[where].state = "ready";
+      for (const BrokerId learner : learners_of(partition)) {
+        copies.emplace_back(learner, where);
+        if (seems_whole) found[where].lost.push_back(number_of(learner));
       }
+      // Only the controller knows whether a learner has survived.
+      if (seems_whole ||
+          (found[where].state == "no_copy" && partition.move && is_stranded(*answer, where)))
+        found[where].state = "ready";
       if (topic.name == kCatalogTopic) {
         judge_catalog(*answer, found[where]);
       } else if (found[where].state == "damaged" && is_stranded(*answer, where)) {

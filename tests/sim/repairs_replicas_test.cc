@@ -213,7 +213,10 @@ TEST(Growth, GoesFromOneReplicaStraightToThree) {
   run.expect_no_loss();
 }
 
-void copy_slowly(broker::BrokerConfig& config) { config.restore_bytes_per_second = 20'000; }
+void copy_slowly(broker::BrokerConfig& config) {
+  config.restore_bytes_per_second = 20'000;
+  config.settled_append_bytes = 5000;
+}
 
 void expect_growth_without_a_joiner(Unattended& run, size_t dying) {
   run.expect_soon([&] { return run.partition("t").move.has_value(); }, "it does not grow");
@@ -266,6 +269,44 @@ TEST(Growth, ObeysTheRateLimitForAShortLogInMemory) {
   run.wait_ms(3000);
   EXPECT_EQ(run.holders("t").size(), 1U) << "6 kB were copied within 3 seconds";
   run.expect_soon([&] { return run.holders("t").size() == 2; }, "the copy does not end");
+}
+
+/// The disks are lost while broker 1 copies "t" to brokers 2 and 3.
+void lose_during_growth(Unattended& run, const Brokers& lost) {
+  run.create("t", 1, 0);
+  run.wait_ms(60'000);
+  run.set_traffic(false);
+  for (const size_t number : {2, 3}) run.start(number);
+  run.expect_soon([&] { return run.partition("t").copies_made().size() == 3; }, "it does not grow");
+  run.start(4);
+  run.wait_ms(3000);
+  ASSERT_EQ(run.holders("t"), Brokers{1});
+  for (const size_t number : lost) run.broker(number).wipe();
+  for (const size_t number : lost) run.start(number);
+  run.wait_ms(5000);
+}
+
+TEST(Growth, LeavesALearnerFromWhichARecoveryContinues) {
+  for (const size_t lost : {2, 3}) {
+    Unattended run({.brokers = 1, .spares = 3, .configure = copy_slowly});
+    lose_during_growth(run, {1, lost});
+    run.allow_forced_recovery();
+    ASSERT_TRUE(run.cluster.force_recovery({.partitions = {{"__catalog", 0}}}));
+    const auto stranded = run.cluster.admin().list_stranded();
+    ASSERT_TRUE(stranded.ok() && stranded->size() == 1 && stranded->front().left.size() == 1);
+    EXPECT_EQ(stranded->front().state, "ready");
+    EXPECT_GT(stranded->front().left.front().end, 0);
+    run.force_recovery();
+    EXPECT_NE(run.leader("t"), 0U);
+  }
+}
+
+TEST(Growth, ThatLosesEveryDiskCanStartAgainEmpty) {
+  Unattended run({.brokers = 1, .spares = 3, .configure = copy_slowly});
+  lose_during_growth(run, {1, 2, 3});
+  run.allow_forced_recovery();
+  EXPECT_TRUE(run.cluster.force_recovery({.may_start_empty = {{"t", 0}}}));
+  EXPECT_NE(run.leader("t"), 0U);
 }
 
 TEST(Growth, ObeysBothPauses) {
