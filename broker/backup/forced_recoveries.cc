@@ -77,9 +77,9 @@ Async<> ForcedRecoveries::run_step(wire::ForcedRecovery recovery) {
   wire::ForcedRecovery next{Step::kNone, recovery.archive};
   if (recovery.step == Step::kPartitions) {
     AWAIT_TRY(recover_partitions(recovery));
-    next.step = Step::kTransactions;
+    next = {Step::kTransactions, recovery.archive, recovery.partitions};
   } else if (recovery.step == Step::kTransactions) {
-    AWAIT_TRY(end_orphans());
+    AWAIT_TRY(end_orphans(recovery));
     if (recovery.archive == wire::ArchiveUse::kRequired) next.step = Step::kRestorePoint;
   } else {
     AWAIT_TRY(create_restore_point());
@@ -134,8 +134,10 @@ Async<bool> ForcedRecoveries::advance_partitions(wire::ForcedRecovery recovery) 
     if (!advanced.ok()) progress.text = advanced.error().text;
     if (progress.state == PartitionProgress::State::kDone) continue;
     unfinished.insert(name);
-    is_reading |=
-        note_waiting(name, progress) && progress.state == PartitionProgress::State::kReading;
+    note_waiting(name, progress);
+    // One that is stuck leaves the groups half of the time.
+    is_reading |= progress.state == PartitionProgress::State::kReading &&
+                  context_.turn.now < progress_at_.plus_ms(recovery.progress_timeout_ms / 2);
   }
   if (std::erase_if(waiting_, [&](const auto& one) { return !unfinished.contains(one.first); }) > 0)
     progress_at_ = context_.turn.now;
@@ -143,19 +145,39 @@ Async<bool> ForcedRecoveries::advance_partitions(wire::ForcedRecovery recovery) 
 }
 
 // A failing read starts again and again, which must not pass for progress.
-bool ForcedRecoveries::note_waiting(const std::string& name, const PartitionProgress& progress) {
+void ForcedRecoveries::note_waiting(const std::string& name, const PartitionProgress& progress) {
   if (progress.state == PartitionProgress::State::kForced) recovered_.insert(name);
   if (seen_.emplace(name, progress.text).second) {
     progress_at_ = context_.turn.now;
     waiting_[name] = progress.text;
   }
-  return waiting_.try_emplace(name, progress.text).first->second == progress.text;
+  waiting_.try_emplace(name, progress.text);
 }
 
-Async<> ForcedRecoveries::end_orphans() {
+Result<void> ForcedRecoveries::check_leaders(const wire::ForcedRecovery& recovery) const {
+  const std::set<std::string> named(recovery.partitions.begin(), recovery.partitions.end());
+  const bool covers_all = named.empty() || std::ranges::any_of(named, [](const std::string& name) {
+                            return name.starts_with(wire::kGroupsTopic);
+                          });
+  for (const auto& [id, topic] : context_.catalog.topics()) {
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      if (is_internal_topic(topic.name) || !awaits_leader(context_, topic.partitions[number]))
+        continue;
+      const std::string name = name_of(context_.catalog, {id, number});
+      // The command has reported one that the recovery has left out.
+      if ((covers_all || named.contains(name)) && !waiting_.contains(name))
+        return Error{Code::kNoLeader, name + " has no leader"};
+    }
+  }
+  return {};
+}
+
+Async<> ForcedRecoveries::end_orphans(wire::ForcedRecovery recovery) {
   for (const Time due = context_.turn.now.plus_ms(kOrphansDueMs);;) {
+    const Result<void> are_led = check_leaders(recovery);
     auto aborting = abort_orphans(context_, aborted_);
-    const Result<bool> result = co_await aborting;
+    Result<bool> result = co_await aborting;
+    if (!are_led.ok()) result = are_led.error();
     if (result.ok() && *result) co_return {};
     if (context_.turn.now >= due)
       overdue_ = "cannot end the transactions that have lost their coordinator: " +

@@ -36,9 +36,10 @@ class ForcedRecoveries {
   Async<> recover_partitions(wire::ForcedRecovery recovery);
   /// One step for each partition. True if none has to wait.
   Async<bool> advance_partitions(wire::ForcedRecovery recovery);
-  /// False if the reported reason stays another one.
-  bool note_waiting(const std::string& name, const PartitionProgress& progress);
-  Async<> end_orphans();
+  void note_waiting(const std::string& name, const PartitionProgress& progress);
+  /// Fails while a partition that can have orphans waits for an election or for a broker.
+  Result<void> check_leaders(const wire::ForcedRecovery& recovery) const;
+  Async<> end_orphans(wire::ForcedRecovery recovery);
   Async<> create_restore_point();
 
   BackupContext& context_;

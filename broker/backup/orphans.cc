@@ -1,6 +1,8 @@
 #include "broker/backup/orphans.h"
 
 #include <algorithm>
+#include <set>
+#include <tuple>
 
 #include "broker/backup/recovery_sources.h"
 
@@ -53,6 +55,29 @@ Async<wire::ProduceAnswer> abort_orphan_in(BackupContext& context, wire::TopicPa
   co_return std::get<wire::ProduceAnswer>(std::move(answer));
 }
 
+/// With their producers and first offsets.
+using OpenTransactions = std::set<std::tuple<wire::TopicPartition, int64_t, Offset>>;
+
+Async<OpenTransactions> list_open_transactions(BackupContext& context) {
+  wire::DescribePartitionsRequest describe;
+  for (const auto& [id, topic] : context.catalog.topics()) {
+    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
+      if (!is_internal_topic(topic.name) && has_live_leader(context, topic.partitions[number]))
+        describe.items.push_back({id, number});
+    }
+  }
+  auto describing = context.router.ask_leaders<wire::DescribePartitionsAnswer>(std::move(describe),
+                                                                               RouteLimits{});
+  const auto partitions = co_await describing;
+  OpenTransactions open;
+  for (const auto& one : partitions) {
+    if (one.error) co_return to_error(*one.error);
+    for (const wire::TransactionRange& range : one.open_transactions)
+      open.emplace(one.where, range.producer, range.first);
+  }
+  co_return open;
+}
+
 }  // namespace
 
 Async<wire::AnswerBody> abort_if_orphaned(BackupContext& context,
@@ -71,27 +96,17 @@ Async<wire::AnswerBody> abort_if_orphaned(BackupContext& context,
   co_return body;
 }
 
+// A leader of 0.5.0 checks nothing itself. Only a transaction that was open before and after the
+// coordinators were read can be an orphan.
 Async<bool> abort_orphans(BackupContext& context, std::map<std::string, size_t>& aborted) {
-  wire::DescribePartitionsRequest describe;
-  for (const auto& [id, topic] : context.catalog.topics()) {
-    for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
-      if (!is_internal_topic(topic.name) && has_live_leader(context, topic.partitions[number]))
-        describe.items.push_back({id, number});
-    }
-  }
-  auto describing = context.router.ask_leaders<wire::DescribePartitionsAnswer>(std::move(describe),
-                                                                               RouteLimits{});
-  const auto partitions = co_await describing;
-  std::vector<std::pair<wire::TopicPartition, int64_t>> open;
-  for (const auto& one : partitions) {
-    if (one.error) co_return to_error(*one.error);
-    for (const wire::TransactionRange& range : one.open_transactions)
-      open.emplace_back(one.where, range.producer);
-  }
-  if (open.empty()) co_return true;
+  AWAIT_ASSIGN(const OpenTransactions before, list_open_transactions(context));
+  if (before.empty()) co_return true;
   AWAIT_ASSIGN(const ActiveTransactions active, read_active_transactions(context));
+  AWAIT_ASSIGN(const OpenTransactions after, list_open_transactions(context));
   bool is_done = true;
-  for (const auto& [where, producer] : open) {
+  for (const auto& open : before) {
+    if (!after.contains(open)) continue;
+    const auto [where, producer, first] = open;
     const wire::TransactionState* owner = owner_of(active, producer, where);
     is_done &= owner != nullptr && !owner->has_retired_producer();
     if (owner != nullptr) continue;

@@ -55,8 +55,9 @@ Async<wire::BackupAnswer::Recovery> ask_archive(BackupContext& context, wire::To
 }
 
 PartitionProgress archive_failure(const Error& error) {
-  return waiting_for(
-      "cannot take its records from the archive (--without-archive gives them up): " + error.text);
+  return {
+      ProgressState::kReading,
+      "cannot take its records from the archive (--without-archive gives them up): " + error.text};
 }
 
 // It prefers the brokers that had the partition.
@@ -88,6 +89,15 @@ bool may_need_recovery(const BackupContext& context, const CatalogPartition& par
           !has_usable_majority(context, partition));
 }
 
+bool awaits_leader(const BackupContext& context, const CatalogPartition& partition) {
+  if (!partition.created || has_live_leader(context, partition)) return false;
+  const auto intact = std::ranges::count_if(partition.replicas, [&](const auto& one) {
+    return !context.catalog.is_lost(one) && !context.health.is_faulty(one) &&
+           !context.health.is_truncated(one);
+  });
+  return 2 * intact > std::ssize(partition.replicas);
+}
+
 Async<PartitionProgress> advance_partition(BackupContext& context, wire::TopicPartition where,
                                            wire::ArchiveUse archive, bool may_start_empty) {
   const CatalogTopic* topic = context.catalog.topic(where.topic);
@@ -110,7 +120,8 @@ Async<PartitionProgress> advance_partition(BackupContext& context, wire::TopicPa
     }
     if (!starts_over) co_return PartitionProgress{};
     if (!partition.move || context.catalog.has_dead_move(partition)) {
-      AWAIT_ASSIGN(const PartitionProgress added, add_empty_replica(context, where, partition));
+      AWAIT_ASSIGN(PartitionProgress added, add_empty_replica(context, where, partition));
+      if (takes_records) added.state = ProgressState::kReading;
       co_return added;
     }
   }
@@ -120,7 +131,9 @@ Async<PartitionProgress> advance_partition(BackupContext& context, wire::TopicPa
   const auto allowed = co_await checking;
   if (!allowed.ok()) {
     const bool is_done = allowed.error().code == Code::kConflict && can_elect(context, partition);
-    co_return is_done ? PartitionProgress{} : waiting_for(allowed.error().text);
+    PartitionProgress refused = is_done ? PartitionProgress{} : waiting_for(allowed.error().text);
+    if (has_no_copy && takes_records) refused.state = ProgressState::kReading;
+    co_return refused;
   }
   if (takes_records && partition.written_off.empty()) {
     auto asking = ask_archive(context, where, false);

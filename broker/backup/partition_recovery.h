@@ -11,7 +11,7 @@ struct PartitionProgress {
   enum class State : uint8_t {
     kDone,     ///< it can elect a leader, or nothing is left to recover
     kWaiting,  ///< for the reason in `text`
-    kReading,  ///< it is taking the archive's records
+    kReading,  ///< it is taking the archive's records, or will
     kForced,   ///< its lost replicas are given up, and the others are electing a leader
   };
   State state = State::kDone;
@@ -20,6 +20,9 @@ struct PartitionProgress {
 
 /// It has no leader, or too few working replicas to keep one.
 bool may_need_recovery(const BackupContext& context, const CatalogPartition& partition);
+
+/// It has no leader, and gets one without an operator once its brokers run.
+bool awaits_leader(const BackupContext& context, const CatalogPartition& partition);
 
 /// Each step can be repeated. The controller checks each change as it checks an operator's.
 Async<PartitionProgress> advance_partition(BackupContext& context, wire::TopicPartition where,

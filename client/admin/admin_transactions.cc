@@ -1,6 +1,7 @@
 // AdminCore: transactions.
 #include <algorithm>
 
+#include "base/version.h"
 #include "client/admin/admin_core.h"
 #include "client/lookup/coordinator.h"
 #include "client/rpc/error.h"
@@ -68,6 +69,16 @@ Result<void> AdminCore::abort_transaction_in(const TopicPartition& where, int64_
   if (!place.ok()) return place.error();
   if (place->leader.empty())
     return public_error(strandlog::Code::kNoLeader, "the partition has no leader now: retry");
+  const auto known = metadata({});
+  if (!known.ok()) return known.error();
+  for (const auto& broker : known->brokers) {
+    if (broker.address.client_address != place->leader || broker.software == wire::Software{} ||
+        broker.software.supported_level >= kLevelSalvage)
+      continue;
+    return public_error(strandlog::Code::kUnsupported,
+                        "the partition's leader would not check whether the transaction is live: "
+                        "use the `strandlog` command of its version");
+  }
   const wire::WriteMarkersRequest request{.producer = producer_id, .partitions = {place->where}};
   const auto answer = body_of<wire::ProduceAnswer>(
       port_.call(place->leader, request, timeouts_.request_ms), place->leader);
