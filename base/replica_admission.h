@@ -23,9 +23,18 @@ struct TargetBroker {
   bool has_refused = false;  ///< it has lately given up a replica for lack of space
   bool is_crowded = false;   ///< near its disk.budget
   bool is_slow = false;
+  bool is_unstable = false;  ///< its recent outages add up to replace.after
 };
 
-enum class ReplicaRefusal : uint8_t { kNone, kUnreachable, kDrained, kStalled, kNoRoom, kSlow };
+enum class ReplicaRefusal : uint8_t {
+  kNone,
+  kUnreachable,
+  kDrained,
+  kStalled,
+  kNoRoom,
+  kSlow,
+  kUnstable
+};
 
 constexpr ReplicaRefusal refusal_of(const TargetBroker& broker, ReplicaPurpose purpose) {
   using enum ReplicaPurpose;
@@ -36,7 +45,9 @@ constexpr ReplicaRefusal refusal_of(const TargetBroker& broker, ReplicaPurpose p
       (broker.has_refused && purpose >= kMissingCopy) ||
       (broker.is_crowded && purpose >= kReplacement))
     return ReplicaRefusal::kNoRoom;
-  return broker.is_slow && purpose >= kImprovement ? ReplicaRefusal::kSlow : ReplicaRefusal::kNone;
+  if (purpose < kImprovement) return ReplicaRefusal::kNone;
+  if (broker.is_unstable) return ReplicaRefusal::kUnstable;
+  return broker.is_slow ? ReplicaRefusal::kSlow : ReplicaRefusal::kNone;
 }
 
 constexpr bool can_take_replica(const TargetBroker& broker, ReplicaPurpose purpose) {
@@ -58,6 +69,8 @@ constexpr std::string_view reason_for(ReplicaRefusal refusal) {
       return "has no space for the replica: its disk is full, or its logs use 90% of disk.budget";
     case ReplicaRefusal::kSlow:
       return "has a slow disk";
+    case ReplicaRefusal::kUnstable:
+      return "keeps failing";
   }
   return "can accept a replica";
 }

@@ -190,7 +190,8 @@ class Planner {
         !std::ranges::all_of(partition.replicas, is_sound))
       return;
     const auto is_no_better = [&](BrokerId broker) {
-      return catalog_.rack(broker).empty() || view_.is_slow(broker) ||
+      return catalog_.rack(broker).empty() ||
+             !view_.can_take(catalog_, broker, ReplicaPurpose::kImprovement) ||
              in_rack(partition, broker, goes.uid) >= RackExposure::tolerance_of(partition);
     };
     if (!wish_elsewhere(spare, where, partition, goes.uid, is_no_better)) return;
@@ -473,7 +474,8 @@ bool View::can_take(const Catalog& catalog, BrokerId broker, ReplicaPurpose purp
                            .is_full = !has_room(broker),
                            .has_refused = gave_up(broker),
                            .is_crowded = is_crowded(broker),
-                           .is_slow = is_slow(broker)},
+                           .is_slow = is_slow(broker),
+                           .is_unstable = is_unstable(broker)},
                           purpose);
 }
 

@@ -47,6 +47,8 @@ struct View {
   std::function<bool(BrokerId)> is_stalled = [](BrokerId) { return false; };
   /// Its disk has been stalling for replace.after, and most others have not.
   std::function<bool(BrokerId)> is_failing = [](BrokerId) { return false; };
+  /// Its recent outages add up to replace.after.
+  std::function<bool(BrokerId)> is_unstable = [](BrokerId) { return false; };
   /// An operator has moved it, less than balance.hold ago.
   std::function<bool(const CatalogPartition&)> is_held = [](const auto&) { return false; };
   BrokerId controller = {};

@@ -101,6 +101,7 @@ View ReplicaSupervisor::view() const {
     return health_.disks().is_stalled(id) || is_failing(id);
   };
   view.is_failing = [this](BrokerId id) { return is_failing(id); };
+  view.is_unstable = [this](BrokerId id) { return survey_.absence_of(id).is_unstable(); };
   view.is_held = [this](const CatalogPartition& partition) { return survey_.is_held(partition); };
   view.may_repair = may_repair(config_, catalog_);
   view.may_rearrange = may_rearrange(config_, catalog_);

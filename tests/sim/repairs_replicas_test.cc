@@ -134,6 +134,19 @@ TEST(Absences, OfACrashLoopAddUp) {
   run.cluster.expect_healthy();
 }
 
+TEST(Absences, KeepARepairFromUsingTheOnlyBrokerOfARack) {
+  Unattended run({.brokers = 4, .racks = "aabc"});
+  run.expect_redundancy();
+  for (int crashes = 0; crashes < 6; ++crashes) {
+    run.broker(4).kill();
+    run.wait_ms(Unattended::kReplaceAfterMs / 2);
+    run.start(4);
+    run.wait_ms(3000);
+  }
+  run.expect_always([&] { return run.holders("") == Brokers{1, 2, 3}; }, "a vote has returned");
+  run.expect_redundancy();
+}
+
 TEST(Absences, OfOccasionalRestartsAreForgotten) {
   Unattended run(
       {.brokers = 4, .configure = [](auto& config) { config.balance.is_enabled = false; }});
