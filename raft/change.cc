@@ -124,12 +124,15 @@ void Group::Impl::advance_change() {
 
 // The configuration that follows once the first entries are committed must not be the third of
 // which none is: see Memberships.
-void Group::Impl::go_on_with(const std::vector<Member>& left) {
+void Group::Impl::go_on_with(const std::vector<Member>& left, uint64_t losses) {
   auto is_self = [&](const Member& member) { return member.uid == self(); };
   const bool is_so = membership().voters == left && membership().outgoing.empty();
   if (in_lease() || is_so || std::none_of(left.begin(), left.end(), is_self)) {
     return;
   }
+  constexpr uint64_t kMaxLosses = 1000;  // Kafka's leader epochs have 31 bits
+  const Term floor{std::min(losses, kMaxLosses) * kTermsSkippedAtLoss};
+  if (!membership().is_voter(self()) && floor > term()) become_follower(floor, Uid{});
   begin_forced_election(left);
 }
 

@@ -105,11 +105,10 @@ void Group::Impl::start_pre_vote() {
 // Where a majority was lost, terms were lost with it: whoever heard of their leaders would not
 // believe a new one in a term that is no higher.
 void Group::Impl::start_election(bool transfer) {
-  constexpr uint64_t kMoreThanWereLost = 1'000'000;
   if (!hard_is_durable()) return;
   // One of two voters has voted for every leader, unless its disk was rolled back for a moment.
   constexpr uint64_t kMoreThanInAMoment = 100;
-  const uint64_t skipped = membership().awaits_voter ? kMoreThanInAMoment : kMoreThanWereLost;
+  const uint64_t skipped = membership().awaits_voter ? kMoreThanInAMoment : kTermsSkippedAtLoss;
   set_hard({term().plus(memberships_.is_reduced() ? skipped : 1), self()});
   role_ = Candidate{.ballot = {}, .transfer = transfer};
   request_votes(false, transfer);

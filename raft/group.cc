@@ -200,7 +200,9 @@ void Group::peer_up(BrokerId broker, bool new_boot) { impl_->peer_up(broker, new
 void Group::campaign_first() { impl_->campaign_first(); }
 void Group::wake() { impl_->wake(); }
 void Group::set_active(bool active) { impl_->set_active(active); }
-void Group::go_on_with(const std::vector<Member>& left) { impl_->go_on_with(left); }
+void Group::go_on_with(const std::vector<Member>& left, uint64_t losses) {
+  impl_->go_on_with(left, losses);
+}
 void Group::continue_alone() { impl_->continue_alone(); }
 void Group::give_up_missing_entries(const std::vector<Member>& all) {
   impl_->give_up_missing_entries(all);

@@ -222,7 +222,8 @@ class Group {
   /// ever answers again, and tells everybody the same. What only the others had is lost. Until that
   /// configuration arrives it holds for this start alone: tell again. What damage took from those
   /// that are left is lost with the others. Nothing for who hears a leader or is not among them.
-  void go_on_with(const std::vector<Member>& left);
+  /// `losses` counts the group's forced recoveries, whose terms an empty replica does not know.
+  void go_on_with(const std::vector<Member>& left, uint64_t losses = 0);
   /// For one of exactly two voters, whose log the caller knows to be complete. Every commit needed
   /// both, so nothing is lost and no loss is marked. It elects itself and appends a configuration
   /// with `awaits_voter`; until then, call it again after a restart. Nothing while it has a leader.

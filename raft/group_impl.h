@@ -12,6 +12,9 @@
 
 namespace strandlog::raft {
 
+/// More terms than can have been lost with a majority.
+constexpr uint64_t kTermsSkippedAtLoss = 1'000'000;
+
 struct Follower {
   Uid leader;                 ///< 0: none known in this term
   uint32_t silent_ticks = 0;  ///< since it was heard; the lease ends at election_ticks
@@ -91,7 +94,7 @@ class Group::Impl {
   void step(const Message& message);
   // change.cc
   Result<Index> change_membership(const MembershipChange& change);
-  void go_on_with(const std::vector<Member>& left);
+  void go_on_with(const std::vector<Member>& left, uint64_t losses);
   void continue_alone();
   void give_up_missing_entries(const std::vector<Member>& all);
   // follower.cc

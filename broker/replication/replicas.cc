@@ -254,7 +254,8 @@ void Replicas::go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left
   Replica* replica = find(uid);
   if (!replica || !may_begin_forced_election(*replica)) return;
   replica->marker_body = std::move(marker_body);
-  replica->group->go_on_with(as_voters(left));
+  replica->group->go_on_with(as_voters(left),
+                             replica->offset_floor.value / (2 * kLossMarkerOffsets));
   host_.touch(uid);
 }
 
