@@ -114,15 +114,21 @@ void ReplicaPlan::spread_racks(uint32_t position) {
   uint32_t from = kNoBroker;
   for (const uint32_t broker : replicas) {
     if (!load_.brokers[broker].is_active || in_rack_of(broker) < 2) continue;
-    if (from == kNoBroker || is_lighter(from, broker)) from = broker;
+    if (from == kNoBroker || in_rack_of(broker) > in_rack_of(from) ||
+        (in_rack_of(broker) == in_rack_of(from) && is_lighter(from, broker)))
+      from = broker;
   }
   if (from == kNoBroker) return;
   uint32_t to = kNoBroker;
   work_ += load_.brokers.size();
   for (uint32_t broker = 0; broker < load_.brokers.size(); ++broker) {
     const ClusterLoad::Broker& target = load_.brokers[broker];
-    if (!target.is_active || !fits(position, broker) || in_rack_of(broker) > 0) continue;
-    if (to == kNoBroker || is_lighter(broker, to)) to = broker;
+    if (!target.is_active || !fits(position, broker) || in_rack_of(broker) + 2 > in_rack_of(from) ||
+        std::ranges::count(replicas, broker) > 0)
+      continue;
+    if (to == kNoBroker || in_rack_of(broker) < in_rack_of(to) ||
+        (in_rack_of(broker) == in_rack_of(to) && is_lighter(broker, to)))
+      to = broker;
   }
   if (to != kNoBroker) move(position, from, to);
 }
@@ -311,16 +317,17 @@ bool ReplicaPlan::swap_replicas(uint32_t broker) {
 }
 
 bool ReplicaPlan::keeps_racks(uint32_t position, uint32_t from, uint32_t to) {
-  bool is_on_source = false, shares_source_rack = false, uses_target_rack = false;
+  bool is_on_source = false;
+  int in_source_rack = 0, in_target_rack = 0;
   for (const uint32_t broker : load_.replicas_of(load_.partitions[position])) {
     if (broker == to) return false;
     is_on_source |= broker == from;
     if (broker == from) continue;
     const uint32_t rack = load_.brokers[broker].rack_number;
-    shares_source_rack |= rack == load_.brokers[from].rack_number;
-    uses_target_rack |= rack == load_.brokers[to].rack_number;
+    in_source_rack += rack == load_.brokers[from].rack_number ? 1 : 0;
+    in_target_rack += rack == load_.brokers[to].rack_number ? 1 : 0;
   }
-  return is_on_source && (shares_source_rack || !uses_target_rack);
+  return is_on_source && in_target_rack <= in_source_rack;
 }
 
 int64_t ReplicaPlan::in_topic(uint32_t position, uint32_t broker) const {

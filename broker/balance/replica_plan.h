@@ -11,15 +11,15 @@
 namespace strandlog::broker {
 
 /// The plan has three parts:
-/// 1. It moves replicas that share a rack while another rack has none.
+/// 1. It moves a replica out of a rack that has two more of its partition than another.
 /// 2. It moves replicas off each broker that is above kHighMark of its capacity.
 /// 3. It repeatedly takes the broker that is furthest from its share, and moves one replica to or
 ///    from it. Shares follow the capacities. Such a move lowers the weighted sum of the squared
 ///    deviations in count and bytes, so repeated plans end. If no move helps a broker whose bytes
 ///    are far off, it swaps a large replica for a small one.
 ///
-/// No move fills a broker above kLowMark. Only one off a broker above kFullMark reduces the number
-/// of a partition's racks.
+/// No move fills a broker above kLowMark. Only one off a broker above kFullMark spreads a
+/// partition less evenly over the racks.
 class ReplicaPlan {
  public:
   static constexpr size_t kMaxMoves = 256;

@@ -9,6 +9,7 @@
 #include "base/quantity_text.h"
 #include "broker/cluster/size_reporter.h"
 #include "broker/controller/reassignment.h"
+#include "broker/controller/reconciler.h"
 
 namespace strandlog::broker {
 namespace {
@@ -193,12 +194,9 @@ bool Balancer::can_move(const BalanceStep& step, const CatalogPartition& partiti
     return false;
   // The plan may count on an earlier move of this partition that has not happened.
   const auto others_in_rack_of = [&](BrokerId broker) {
-    const std::string& rack = catalog_.rack(broker);
-    return !rack.empty() && std::ranges::any_of(partition.replicas, [&](const auto& replica) {
-      return replica.broker != step.from && catalog_.rack(replica.broker) == rack;
-    });
+    return replicas_in_rack(catalog_, partition, broker, partition.on(step.from)->uid);
   };
-  return step.may_share_rack || others_in_rack_of(step.from) || !others_in_rack_of(step.to);
+  return step.may_share_rack || others_in_rack_of(step.to) <= others_in_rack_of(step.from);
 }
 
 void Balancer::start_moves() {

@@ -164,6 +164,20 @@ TEST(ReplicaPlan, NewBrokersGetAShareOfEveryTopic) {
   for (const auto& [where, count] : held) EXPECT_NEAR(count, 6, 3);
 }
 
+TEST(ReplicaPlan, LeavesNoMajorityOfFiveReplicasInOneRack) {
+  ClusterLoad load = sample_load({.brokers = 7, .racks = 3, .topics = 0});
+  for (uint32_t number = 0; number < 20; ++number) {
+    load.add_partition({{TopicId{}, number}, 1U << 30, 0, ClusterLoad::kNone, true, true},
+                       std::vector<uint32_t>{0, 3, 6, 1, 2});
+  }
+  even_out_replicas(load);
+  const auto rack_of = [&](uint32_t broker) { return load.brokers[broker].rack_number; };
+  for (const auto& partition : load.partitions) {
+    for (uint32_t rack = 0; rack < 3; ++rack)
+      EXPECT_LE(std::ranges::count(load.replicas_of(partition), rack, rack_of), 2);
+  }
+}
+
 TEST(ReplicaPlan, RacksComeBeforeEvenness) {
   // Brokers 1 to 3 use two racks. The third rack has one broker only, which must take a third.
   ClusterLoad load = sample_load({.brokers = 5});
