@@ -20,6 +20,10 @@ store::JournalScan journal_of(SimBroker& broker) {
   return scan.ok() ? std::move(*scan) : store::JournalScan{};
 }
 
+std::string end_text(const LogEnd& end) {
+  return "entry " + std::to_string(end.last.value) + " of term " + std::to_string(end.term.value);
+}
+
 }  // namespace
 
 RoundNumber newest_commit(SimBroker& broker) { return journal_of(broker).highest; }
@@ -100,7 +104,9 @@ std::string broken_promise(const Promises& promises, SimBroker& broker) {
                             was.end.term < now.term && now.term < was.term.plus(1000));
     if (now.term < was.term || (now.term == was.term && !keeps_vote) || !keeps_end)
       return "I65: replica " + std::to_string(uid.value) + " on " + broker.host() +
-             " has forgotten a promise";
+             " has forgotten a promise: " +
+             (keeps_end ? "a term or a vote"
+                        : "it had " + end_text(was.end) + ", and has " + end_text(now.end()));
   }
   return {};
 }
