@@ -102,11 +102,10 @@ class Node::Runner {
         files_(node.files_.get()),
         tokens_(node.tokens_.get()),
         host_(host),
-        http_(
-            {settings_.is_http_loopback, settings_.broker.security.mode, settings_.has_open_metrics,
-             tokens_, settings_.http_hosts, settings_.allows_anonymous_writes,
-             settings_.schema_registry.url.empty() ? nullptr : &decoder_},
-            tls_of(files_)) {}
+        http_({settings_.broker.security.mode, settings_.has_open_metrics, tokens_,
+               settings_.http_hosts, settings_.allows_anonymous_writes,
+               settings_.schema_registry.url.empty() ? nullptr : &decoder_},
+              tls_of(files_)) {}
 
   /// kCorruption or kStale if the directory cannot be trusted.
   Result<void> open_and_serve();

@@ -103,7 +103,6 @@ Result<store::WebSource::Settings> read_registry_settings(const OptionValues& va
 Result<void> read_http_settings(const OptionValues& values, Settings& settings) {
   ASSIGN(settings.schema_registry, read_registry_settings(values));
   settings.is_http_optional = values.flag("dev") && !values.has("listen.http");
-  settings.is_http_loopback = true;
   settings.allows_anonymous_writes = values.flag("http.anonymous.writes");
   std::vector<std::string> names = values.list("http.allowed.hosts");
   names.insert(names.end(), {settings.broker.advertise, settings.broker.advertise_peer});
@@ -119,11 +118,7 @@ Result<void> read_http_settings(const OptionValues& values, Settings& settings) 
   if (settings.is_http_optional) settings.listen_http = "127.0.0.1:7402";
   if (!values.has("listen.http")) return {};
   settings.listen_http = values.text("listen.http");
-  ASSIGN(const auto bound, check_listener(values, "listen.http", settings.listen_http));
-  // A host name in the setting is also the name that browsers use.
-  const std::string host = wire::parse_host_port(settings.listen_http)->host;
-  settings.is_http_loopback = (host == "localhost" || wire::is_ip_address(host)) &&
-                              std::ranges::all_of(bound, is_loopback, &wire::HostPort::host);
+  TRY(check_listener(values, "listen.http", settings.listen_http));
   return {};
 }
 

@@ -20,7 +20,6 @@ struct Settings {
   std::string data_dir;
   std::string listen_http;  ///< empty: no HTTP port
   bool is_http_optional = false;
-  bool is_http_loopback = false;
   bool has_open_metrics = false;
   std::vector<std::string> http_hosts;
   bool allows_anonymous_writes = false;

@@ -158,7 +158,7 @@ Response Routes::protected_page(const Request& request) {
     return error_response(caller.error(), status == kStatuses.end() ? 503 : status->second);
   }
   const bool is_anonymous = caller->principal.kind == broker::Principal::Kind::kAnonymous;
-  if (is_anonymous && (policy_.is_loopback || is_api(target.path))) {
+  if (is_anonymous) {
     if (const auto named = check_host(request, policy_.allowed_hosts); !named.ok())
       return error_response(named.error());
   }

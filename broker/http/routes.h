@@ -15,8 +15,6 @@
 namespace strandlog::http {
 
 struct Policy {
-  /// The check of the Host header then covers the metrics too. Elsewhere, scrapers use any name.
-  bool is_loopback = false;
   broker::SecurityMode security = broker::SecurityMode::kOff;
   bool has_open_metrics = false;
   broker::TokenChecker* tokens = nullptr;       ///< null without OAuth
