@@ -1,5 +1,6 @@
 #include "tools/cli/frame/profile.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -27,7 +28,11 @@ Result<void> replace_file(const std::filesystem::path& path, const std::string& 
   const auto temporary = path.parent_path() / (".new." + std::to_string(::getpid()));
   std::error_code failure;
   std::filesystem::create_directories(path.parent_path(), failure);
+  const bool has_password = text.find('@') != std::string::npos;  // in a URL
+  const mode_t mask = ::umask(S_IRWXG | S_IRWXO);
+  if (!has_password) ::umask(mask);
   std::ofstream file(temporary);
+  ::umask(mask);
   file << text;
   file.close();
   if (file) std::filesystem::rename(temporary, path, failure);
