@@ -180,6 +180,8 @@ struct NetEvent {
   std::string key = {};
   std::string host = {};
   Refusal refusal = Refusal::kNone;  ///< of kRefused; the link keeps trying
+  /// From a private broker's listener: why the sender's local user is refused. Empty: it is not.
+  std::string denial = {};
 };
 
 /// Messages arrive whole, in order per link, or not at all; a broken link may lose what was under

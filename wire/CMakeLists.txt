@@ -55,7 +55,7 @@ set_source_files_properties(zmq_transport.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSI
 
 if(NOT STRANDLOG_CLIENT_ONLY)
   strandlog_library(stream_server
-    SOURCES stream/principal_rules.cc stream/tcp_server.cc stream/tls_context.cc stream/tls_files.cc stream/tls_server.cc
+    SOURCES security/local_users.cc stream/principal_rules.cc stream/tcp_server.cc stream/tls_context.cc stream/tls_files.cc stream/tls_server.cc
       stream/io_thread.cc stream/threaded_server.cc
     DEPS strandlog_wire strandlog_base OpenSSL::SSL
     PRIVATE_DEPS strandlog_re2)

@@ -69,15 +69,16 @@ InboundGuard::InboundGuard(Source monitor, InboundLimits::Options limits, Closed
       baselines_(baselines),
       max_connections_(std::move(max_connections)),
       owns_process_(owns_process),
-      stop_fd_(::eventfd(0, EFD_CLOEXEC)) {
-  if (stop_fd_ < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
+      wake_fd_(::eventfd(0, EFD_CLOEXEC)) {
+  if (wake_fd_ < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
   thread_ = background_thread("inbound-guard", [this] { run(); });
 }
 
 InboundGuard::~InboundGuard() {
-  (void)::eventfd_write(stop_fd_, 1);
+  is_stopping_ = true;
+  (void)::eventfd_write(wake_fd_, 1);
   thread_.join();
-  ::close(stop_fd_);
+  ::close(wake_fd_);
 }
 
 void InboundGuard::received(int fd, size_t bytes) {
@@ -88,6 +89,14 @@ void InboundGuard::received(int fd, size_t bytes) {
 void InboundGuard::drained() {
   const std::lock_guard lock(mutex_);
   ++times_drained_;
+}
+
+std::set<int> InboundGuard::take_accepted() {
+  std::unique_lock lock(mutex_);
+  ++lists_asked_;
+  (void)::eventfd_write(wake_fd_, 1);
+  has_listed_.wait(lock, [this] { return lists_complete_ == lists_asked_; });
+  return std::exchange(accepted_, {});
 }
 
 void InboundGuard::reject(int fd, const char* limit) { close_connection({fd, limit, 0}); }
@@ -111,10 +120,15 @@ void InboundGuard::close_connection(const InboundLimits::Violation& violation) {
 }
 
 void InboundGuard::track_connections() {
+  std::unique_lock lock(mutex_);
+  const uint64_t asked = lists_asked_;
+  lock.unlock();
+  std::set<int> accepted;
   monitor_.may_have_news = true;
   while (const auto event = next_monitor_event(monitor_)) {
     limits_.remove(event->fd);
     if (event->kind != ZMQ_EVENT_ACCEPTED) continue;
+    accepted.insert(event->fd);
     const size_t max_connections = max_connections_();
     if (limits_.size() < max_connections) {
       limits_.add(event->fd);
@@ -129,15 +143,19 @@ void InboundGuard::track_connections() {
     }
   }
   open_ = limits_.size();
+  lock.lock();
+  accepted_.merge(accepted);
+  lists_complete_ = asked;
+  has_listed_.notify_one();
 }
 
 void InboundGuard::run() {
   const int statm = owns_process_ ? ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC) : -1;
-  std::array<pollfd, 2> waits{{{stop_fd_, POLLIN, 0}, {monitor_.fd, POLLIN, 0}}};
+  std::array<pollfd, 2> waits{{{wake_fd_, POLLIN, 0}, {monitor_.fd, POLLIN, 0}}};
   auto checked_at = std::chrono::steady_clock::now();
   uint64_t checked_resident = 0;
   unsigned ticks_since_close = kLastTrimTick;
-  while (waits[0].revents == 0) {
+  while (!is_stopping_) {
     // What ZeroMQ frees after a close must leave the process, or the next growth would start
     // higher.
     if (ticks_since_close < kLastTrimTick && std::has_single_bit(++ticks_since_close))
@@ -171,6 +189,8 @@ void InboundGuard::run() {
     const bool has_work =
         limits_.size() > 0 || ticks_since_close < kLastTrimTick || baselines_.own != UINT64_MAX;
     (void)::poll(waits.data(), waits.size(), has_work ? kGuardTickMs : -1);
+    eventfd_t wakes = 0;
+    if (waits[0].revents != 0) (void)::eventfd_read(wake_fd_, &wakes);
   }
   baselines_.own = UINT64_MAX;
   if (statm >= 0) ::close(statm);

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <atomic>
+#include <condition_variable>
 #include <map>
 #include <mutex>
+#include <set>
 #include <thread>
 
 #include "wire/inbound_limits.h"
@@ -36,6 +38,8 @@ class InboundGuard {
   void received(int fd, size_t bytes);
   /// The transport has found no whole message left.
   void drained();
+  /// The descriptors that ZeroMQ has accepted since the last call. It waits for the guard's thread.
+  std::set<int> take_accepted();
   /// Closes connection `fd`, whose message has broken `limit`.
   void reject(int fd, const char* limit);
   uint64_t closed_connections() const { return closed_.load(); }
@@ -57,12 +61,16 @@ class InboundGuard {
   std::mutex mutex_;
   std::map<int, uint64_t> received_;
   uint64_t times_drained_ = 0;
+  std::set<int> accepted_;
+  uint64_t lists_asked_ = 0, lists_complete_ = 0;
+  std::condition_variable has_listed_;
 
   const bool owns_process_;
   std::atomic<uint16_t> port_{0};
   std::atomic<uint64_t> closed_{0};
   std::atomic<uint64_t> open_{0};
-  int stop_fd_;
+  std::atomic<bool> is_stopping_ = false;
+  int wake_fd_;
   std::thread thread_;
 };
 

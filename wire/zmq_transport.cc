@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cerrno>
 #include <chrono>
 #include <cstdlib>
@@ -99,6 +100,7 @@ struct Listener {
 
   Inbox inbox;
   std::unique_ptr<InboundGuard> guard;
+  ConnectionVerdicts verdicts;
   uint16_t port = 0;
   std::string host;
 };
@@ -213,7 +215,12 @@ ZmqTransport::Impl::Impl(ZmqOptions options)
       context_(start_context(options)),
       wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   if (wake_fd_ < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
-  if (options_.curve.admit) zap_.emplace(context_, options_.curve);
+  if (options_.curve.admit || options_.denial_of) {
+    zap_.emplace(context_, options_.curve, [this](ListenerKind kind) {
+      Listener& listener = listeners_.at(kind);
+      return listener.verdicts.check(listener.guard->take_accepted(), options_.denial_of);
+    });
+  }
   resolver_.emplace(options_.lookup, [this] { wake(); });
 }
 
@@ -260,8 +267,12 @@ Result<void> ZmqTransport::Impl::listen(ListenerKind kind, const std::string& ad
     const bool is_for_clients = kind == ListenerKind::kClient;
     inbox.is_encrypted = options_.curve.listener_key.has_value();
     if (inbox.is_encrypted) ZapHandler::protect(inbox.socket, kind, *options_.curve.listener_key);
-    inbox.socket.set(zmq::sockopt::affinity,
-                     affinity(is_for_clients ? kClientListenerThreads : kPeerListenerThreads));
+    uint64_t threads = is_for_clients ? kClientListenerThreads : kPeerListenerThreads;
+    if (options_.denial_of) {
+      ZapHandler::make_private(inbox.socket, kind);
+      threads = std::bit_floor(threads);  // one thread reports an accept before its handshake
+    }
+    inbox.socket.set(zmq::sockopt::affinity, affinity(threads));
     inbox.socket.set(
         zmq::sockopt::maxmsgsize,
         (is_for_clients ? options_.max_client_frame_bytes : options_.max_message_bytes) +
@@ -390,7 +401,8 @@ UnsentBytes ZmqTransport::Impl::queue_for(IncomingLinks::Entry& link, size_t byt
 
 bool ZmqTransport::Impl::send_incoming(IncomingLinks::Entry& link, Message message) {
   // A client that chose the routing ID of another must not get the responses for that one.
-  if (!link.key.empty() && link.socket_cookie != 0 && has_lost_socket(link)) {
+  if ((!link.key.empty() || options_.denial_of) && link.socket_cookie != 0 &&
+      has_lost_socket(link)) {
     incoming_.forget(link.link);
     return false;
   }
@@ -469,7 +481,13 @@ bool ZmqTransport::Impl::take_frame(Inbox& inbox, std::vector<NetEvent>& events)
     inbox.header_bytes += overhead + (view.size() + overhead > 255 ? 9 : 2);
     if (!more && inbox.is_encrypted && !inbox.dropping)
       inbox.dropping = !identify(inbox, *frame, event);
-    if (!more && inbox.incoming) report_to_guard(inbox, zmq_msg_get(frame->handle(), ZMQ_SRCFD));
+    if (!more && inbox.incoming) {
+      const int connection = zmq_msg_get(frame->handle(), ZMQ_SRCFD);
+      report_to_guard(inbox, connection);
+      if (options_.denial_of)
+        event.denial = listeners_.at(inbox.listener)
+                           .verdicts.denial_of(connection, ZapHandler::check_number_of(*frame));
+    }
     if (inbox.bytes > message_limit(inbox) || inbox.message.blobs.size() >= kMaxBlobFrames + 1)
       inbox.dropping = true;
     if (inbox.dropping) inbox.message = {};

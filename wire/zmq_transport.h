@@ -7,6 +7,7 @@
 #include "base/env.h"
 #include "wire/host_address.h"
 #include "wire/name_resolver.h"
+#include "wire/security/connection_verdicts.h"
 #include "wire/security/curve_options.h"
 
 namespace strandlog::wire {
@@ -32,6 +33,8 @@ struct ZmqOptions {
 
   NameResolver::Lookup lookup = resolve_host;  ///< for connect()
   CurveOptions curve = {};
+  /// Set for a private broker, whose listeners have no key; see NetEvent::denial.
+  ConnectionVerdicts::Check denial_of = {};
 
   /// Larger messages have send queues of their own, so that they cannot displace the others.
   static constexpr size_t kOrdinaryMessageBytes = 16u << 20;

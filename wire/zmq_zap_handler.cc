@@ -3,6 +3,7 @@
 #include <array>
 #include <vector>
 
+#include "base/decimal.h"
 #include "base/security/acl.h"
 
 namespace strandlog::wire {
@@ -41,7 +42,8 @@ std::vector<std::string> receive_zap_request(zmq::socket_t& socket) {
 
 }  // namespace
 
-ZapHandler::ZapHandler(zmq::context_t& context, const CurveOptions& options) : options_(options) {
+ZapHandler::ZapHandler(zmq::context_t& context, const CurveOptions& options, CheckUsers check_users)
+    : options_(options), check_users_(std::move(check_users)) {
   source_.open(context, zmq::socket_type::rep);
   source_.socket.set(zmq::sockopt::linger, 0);
   source_.socket.bind("inproc://zeromq.zap.01");
@@ -49,9 +51,13 @@ ZapHandler::ZapHandler(zmq::context_t& context, const CurveOptions& options) : o
 
 void ZapHandler::protect(zmq::socket_t& listener, ListenerKind kind,
                          const security::SecretKey& key) {
-  const int on = 1;
   listener.set(zmq::sockopt::curve_server, true);
   listener.set(zmq::sockopt::curve_secretkey, zmq::buffer(key.bytes));
+  make_private(listener, kind);
+}
+
+void ZapHandler::make_private(zmq::socket_t& listener, ListenerKind kind) {
+  const int on = 1;
   listener.set(zmq::sockopt::zap_domain, zap_domain(kind));
   if (zmq_setsockopt(listener.handle(), kEnforceZapDomain, &on, sizeof on) != 0)
     throw zmq::error_t();
@@ -69,14 +75,17 @@ void ZapHandler::serve() {
                           ? ListenerKind::kPeer
                           : ListenerKind::kClient;
     const std::string host = security::canonical_host(request[kZapAddress]);
-    const Admission admission =
-        is_curve ? options_.admit(kind, {request[kZapKey]}, host) : Admission::kRejected;
+    // A user who is refused gets the reason in response to each request.
+    const bool is_plain = request[kZapMechanism] == "NULL";
+    Admission admission = is_plain ? Admission::kAdmitted : Admission::kRejected;
+    if (is_curve) admission = options_.admit(kind, {request[kZapKey]}, host);
     // With 300, "temporary error", libzmq would leave the client waiting.
     const char* status = admission == Admission::kAdmitted   ? "200"
                          : admission == Admission::kRejected ? "400"
                                                              : "500";
     // A client's own "User-Id" property counts unless this one is set.
-    const std::string user_id = security::to_hex(request[kZapKey]) + host;
+    const std::string user_id =
+        is_plain ? std::to_string(check_users_(kind)) : security::to_hex(request[kZapKey]) + host;
     const std::array<std::string, 6> reply = {"1.0", request[kZapId], status, "", user_id, ""};
     for (size_t i = 0; i < reply.size(); ++i) {
       const int flags = ZMQ_DONTWAIT | (i + 1 < reply.size() ? ZMQ_SNDMORE : 0);
@@ -85,6 +94,11 @@ void ZapHandler::serve() {
       });
     }
   }
+}
+
+uint64_t ZapHandler::check_number_of(zmq::message_t& frame) {
+  const char* property = zmq_msg_gets(frame.handle(), "User-Id");
+  return parse_decimal<uint64_t>(property != nullptr ? property : "").value_or(0);
 }
 
 bool ZapHandler::identify(zmq::message_t& frame, NetEvent& event) {

@@ -16,6 +16,10 @@ void count_response(const ReplyTo& to, Time now) {
 }  // namespace
 
 void NativeListener::on_message(const NetEvent& event) {
+  if (!event.denial.empty()) {
+    const ReplyTo to{&responder_, event.link, wire::request_id_of(event.message.control)};
+    return to.fail(Code::kDenied, event.denial);
+  }
   auto request = wire::decode_request(event.message.control);
   if (!request.ok()) {
     ++metrics_.counters[counter_name("requests_malformed_total")];

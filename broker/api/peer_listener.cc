@@ -67,6 +67,7 @@ void PeerListener::on_event(const NetEvent& event) {
     if (broker) replicas_.disconnected(*broker);
     return;
   }
+  if (!event.denial.empty()) return;
   const auto message = wire::decode_peer_message(event.message.control);
   if (!event.incoming) {
     if (message.ok()) gate_.on_refusal(*message);

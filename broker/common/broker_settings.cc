@@ -276,14 +276,14 @@ const std::vector<BrokerSetting>& broker_settings() {
       {{.name = "http.metrics.open",
         .type = OptionType::kBool,
         .fallback = "false",
-        .help = "with security.dir: serve /metrics without a login and without TLS; it shows the "
+        .help = "serve /metrics to everybody, without a login and without TLS; it shows the "
                 "names of topics and groups"},
        kReadByCode},
       {{.name = "security.allow.plaintext",
         .type = OptionType::kBool,
         .fallback = "false",
-        .help = "allow listening on non-loopback addresses; traffic is neither encrypted nor "
-                "authenticated"},
+        .help = "without security: admit every local user, and allow listening on non-loopback "
+                "addresses; traffic is neither encrypted nor authenticated"},
        kReadByCode},
       {{.name = "security.allow.downgrade",
         .type = OptionType::kBool,

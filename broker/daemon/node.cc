@@ -101,11 +101,12 @@ class Node::Runner {
         settings_(node.settings_),
         files_(node.files_.get()),
         tokens_(node.tokens_.get()),
+        users_(node.users_.get()),
         host_(host),
         http_({settings_.broker.security.mode, settings_.has_open_metrics, tokens_,
                settings_.http_hosts, settings_.allows_anonymous_writes,
                settings_.schema_registry.url.empty() ? nullptr : &decoder_},
-              tls_of(files_)) {}
+              tls_of(files_), users_) {}
 
   /// kCorruption or kStale if the directory cannot be trusted.
   Result<void> open_and_serve();
@@ -123,6 +124,7 @@ class Node::Runner {
   const Settings& settings_;
   const SecurityFiles* files_;
   TokenKeys* tokens_;
+  wire::LocalUsers* users_;
   NodeHost& host_;
   SystemClock registry_clock_;
   decoding::RecordDecoder decoder_{download_from(settings_.schema_registry),
@@ -221,7 +223,7 @@ Result<void> Node::Runner::open_and_serve() {
   ASSIGN(auto disk, store::PosixDisk::open(settings_.data_dir));
   if (!settings_.owns_process) disk->limit_idle_files(descriptor_limit() / kGuestShare);
   BrokerConfig config = settings_.broker;
-  Ports ports(config, files_, clock, settings_.owns_process);
+  Ports ports(config, files_, users_, clock, settings_.owns_process);
   TRY(ports.listen(config, settings_.is_kafka_optional));
   StoreId store_id = directory.identity().store;
   ASSIGN(auto opened, store::Store::open(settings_.broker.store, *disk, random, store_id));
@@ -289,6 +291,11 @@ Result<Node> Node::prepare(OptionValues values, Settings settings) {
   Node node(std::move(values), std::move(settings));
   if (node.config().security.is_on()) {
     ASSIGN(node.files_, SecurityFiles::load(node.settings_.security_paths, node.config().id));
+  }
+  if (node.settings_.is_private) {
+    auto users = wire::LocalUsers::open();
+    if (!users.ok()) return Error{Code::kInvalidArgument, users.error().text};
+    node.users_ = std::move(*users);
   }
   const OAuthSettings& oauth = node.settings_.oauth;
   if (!oauth.location.empty()) node.tokens_ = std::make_unique<TokenKeys>(oauth);

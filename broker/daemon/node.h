@@ -6,6 +6,7 @@
 
 #include "broker/daemon/settings.h"
 #include "broker/shard.h"
+#include "wire/security/local_users.h"
 
 namespace strandlog::broker {
 
@@ -45,6 +46,7 @@ class Node {
   Settings settings_;
   std::unique_ptr<SecurityFiles> files_;  ///< null without security
   std::unique_ptr<TokenKeys> tokens_;     ///< null without OAuth
+  std::unique_ptr<wire::LocalUsers> users_;  ///< null unless the broker is private
 };
 
 }  // namespace strandlog::broker

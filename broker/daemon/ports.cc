@@ -19,9 +19,10 @@ size_t Ports::max_connections(ListenerKind kind) const {
   return limit > reserved + 8 ? limit - reserved : 8;
 }
 
-Ports::Ports(const BrokerConfig& config, const SecurityFiles* files, Clock& clock,
-             bool owns_process)
+Ports::Ports(const BrokerConfig& config, const SecurityFiles* files, wire::LocalUsers* users,
+             Clock& clock, bool owns_process)
     : files_(files),
+      users_(users),
       clock_(clock),
       owns_process_(owns_process),
       keys_(files ? files->keys() : config.security.keys),
@@ -40,6 +41,8 @@ wire::ZmqOptions Ports::transport_options(const BrokerConfig& config) {
   options.client_backlog = limits.received_per_listener / 2;
   options.max_connections = [this](ListenerKind kind) { return max_connections(kind); };
   options.owns_process = owns_process_;
+  if (users_ != nullptr)
+    options.denial_of = [this](int socket) { return denial_of(socket, "native or peer"); };
   if (!files_) return options;
   options.curve.keys = [this] { return keys_; };
   options.curve.may_fall_back = config.security.mode != SecurityMode::kRequired;
@@ -51,6 +54,18 @@ wire::ZmqOptions Ports::transport_options(const BrokerConfig& config) {
                   : wire::Admission::kUnknownYet;
   };
   return options;
+}
+
+std::string Ports::denial_of(int socket, const char* port) {
+  constexpr int64_t kLogDenialMs = 60'000;
+  std::string denial = users_->denial_of(socket);
+  // A check of whether the port is open has closed its connection already.
+  if (denial.empty() || wire::has_peer_closed(socket)) return denial;
+  const Time now = clock_.now();
+  std::erase_if(next_denial_log_, [now](const auto& one) { return one.second <= now; });
+  if (next_denial_log_.try_emplace(port + denial, now.plus_ms(kLogDenialMs)).second)
+    LOG(kWarn, "refused a connection", kv("port", port), kv("why", denial));
+  return denial;
 }
 
 Result<void> Ports::listen(BrokerConfig& config, bool is_kafka_optional) {
@@ -85,6 +100,8 @@ Result<void> Ports::listen_for_kafka(KafkaConfig& kafka, size_t threads, bool is
       source = [this, place = listener.tls_files] { return files_->tls(place); };
   }
   kafka_ = std::move(*server);
+  if (users_ != nullptr)
+    kafka_->admit_only([this](int socket) { return denial_of(socket, "Kafka").empty(); });
   const auto waker = [this] { transport_.wake(); };
   if (files_) passwords_.emplace(waker);
   if (threads > 0) {

@@ -1,6 +1,7 @@
 // Ports: the native, peer and Kafka ports of one life of the process.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "broker/daemon/settings.h"
 #include "broker/daemon/worker_thread.h"
 #include "broker/shard.h"
+#include "wire/security/local_users.h"
 #include "wire/stream/tcp_server.h"
 #include "wire/stream/threaded_server.h"
 #include "wire/stream/tls_server.h"
@@ -25,8 +27,9 @@ constexpr size_t kGuestShare = 8;
 /// It must outlive the Shard that uses it.
 class Ports {
  public:
-  /// `files` is null without security.
-  Ports(const BrokerConfig& config, const SecurityFiles* files, Clock& clock, bool owns_process);
+  /// `files` is null without security, and `users` unless the broker is private.
+  Ports(const BrokerConfig& config, const SecurityFiles* files, wire::LocalUsers* users,
+        Clock& clock, bool owns_process);
 
   /// If an optional Kafka port is in use, `config` then advertises none.
   Result<void> listen(BrokerConfig& config, bool is_kafka_optional);
@@ -52,9 +55,13 @@ class Ports {
   wire::ZmqOptions transport_options(const BrokerConfig& config);
   Result<void> listen_for_kafka(KafkaConfig& kafka, size_t threads, bool is_optional);
   Result<void> apply_keys();
+  /// Logs it, because neither Kafka clients nor peers can be told.
+  std::string denial_of(int socket, const char* port);
   size_t max_connections(ListenerKind kind) const;
 
   const SecurityFiles* files_;
+  wire::LocalUsers* users_;
+  std::map<std::string, Time> next_denial_log_;  ///< by its text
   Clock& clock_;
   bool owns_process_;
   Shard* shard_ = nullptr;

@@ -94,6 +94,8 @@ Result<void> read_listener_files(const OptionValues& values, Settings& settings)
 }  // namespace
 
 Result<void> read_security_settings(const OptionValues& values, Settings& settings) {
+  settings.has_open_metrics = values.flag("http.metrics.open");
+  settings.is_private = !values.flag("security.allow.plaintext");
   if (!values.has("security.dir")) {
     // A broker must not run in plaintext while its operator believes otherwise.
     for (const Option& option : daemon_options()) {
@@ -126,7 +128,7 @@ Result<void> read_security_settings(const OptionValues& values, Settings& settin
   settings.broker.security.mode = mode == "prepare"  ? SecurityMode::kPrepare
                                   : mode == "switch" ? SecurityMode::kSwitch
                                                      : SecurityMode::kRequired;
-  settings.has_open_metrics = values.flag("http.metrics.open");
+  settings.is_private &= settings.broker.security.admits_anonymous();
   for (const std::string& user : super_users_in(values)) {
     if (const auto valid = security::check_external_name(user); !valid.ok())
       return located(values, "super.users", valid.error().text);

@@ -21,6 +21,7 @@ struct Settings {
   std::string listen_http;  ///< empty: no HTTP port
   bool is_http_optional = false;
   bool has_open_metrics = false;
+  bool is_private = false;  ///< it admits only its own user, its group and root
   std::vector<std::string> http_hosts;
   bool allows_anonymous_writes = false;
   store::WebSource::Settings schema_registry;     ///< without a URL, nothing is decoded

@@ -18,6 +18,7 @@ struct Client {
   std::string address;  ///< IP
   bool is_encrypted = false;
   ClientCertificate certificate = {};
+  std::string denial = {};  ///< why a private broker refuses its local user; empty: it does not
 };
 
 struct Request {

@@ -12,12 +12,12 @@ namespace strandlog::http {
 
 class Port {
  public:
-  /// `tls` is unset without security.
-  Port(Policy policy, wire::TlsSource tls)
-      : routes_(gateway_, std::move(policy)), tls_(std::move(tls)) {}
+  /// `tls` is unset without security, and `users` is null unless the broker is private.
+  Port(Policy policy, wire::TlsSource tls, wire::LocalUsers* users)
+      : routes_(gateway_, std::move(policy)), tls_(std::move(tls)), users_(users) {}
 
   Result<void> listen(const std::string& address) {
-    ASSIGN(server_, Server::listen(address, routes_, tls_));
+    ASSIGN(server_, Server::listen(address, routes_, tls_, users_));
     return {};
   }
   bool is_listening() const { return server_ != nullptr; }
@@ -28,6 +28,7 @@ class Port {
   Gateway gateway_;
   Routes routes_;
   wire::TlsSource tls_;
+  wire::LocalUsers* users_;
   std::unique_ptr<Server> server_;
 };
 

@@ -139,6 +139,10 @@ Response Routes::handle(const Request& request) {
   if (queue == Queue::kProbe)
     return cached(target, {}, kProbeLifetime,
                   [&] { return target.path.back() == "ready" ? readiness() : retired_brokers(); });
+  const bool is_public = target.path == Path{"health", "live"} ||
+                         (queue == Queue::kMetrics && policy_.has_open_metrics);
+  if (!is_public && !request.client.denial.empty())
+    return error_response({Code::kDenied, request.client.denial});
   if (queue != Queue::kImmediate) return protected_page(request);
   if (target.path == Path{"health", "live"}) {
     return gateway_.is_live() ? make_response(200, kPlainText, "live\n")

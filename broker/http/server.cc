@@ -108,7 +108,8 @@ bool is_abandoned(const Request& action, int socket) {
 
 class BeastServer : public Server {
  public:
-  BeastServer(Handler& handler, wire::TlsSource tls) : handler_(handler), tls_(std::move(tls)) {}
+  BeastServer(Handler& handler, wire::TlsSource tls, wire::LocalUsers* users)
+      : handler_(handler), tls_(std::move(tls)), users_(users) {}
   ~BeastServer() override {
     io_.stop();
     for (Threads& workers : workers_) workers.stop();
@@ -132,6 +133,7 @@ class BeastServer : public Server {
 
   Handler& handler_;
   const wire::TlsSource tls_;
+  wire::LocalUsers* users_;
   Threads io_;  // everything below uses its context
   std::list<tcp::acceptor> acceptors_;
   std::list<ConnectionPtr> connections_;  ///< the least recently active first
@@ -182,7 +184,9 @@ void BeastServer::admit(tcp::socket socket) {
   socket.set_option(tcp::no_delay(true), ignored);
   const std::string address =
       security::canonical_host(socket.remote_endpoint(ignored).address().to_string());
+  std::string denial = users_ != nullptr ? users_->denial_of(socket.native_handle()) : "";
   const auto connection = std::make_shared<Connection>(std::move(socket));
+  connection->client.denial = std::move(denial);
   connection->client.address = address;
   connections_.push_back(connection);
   connection_count_ = connections_.size();
@@ -327,10 +331,10 @@ void BeastServer::write(const ConnectionPtr& connection, const Response& respons
 }  // namespace
 
 Result<std::unique_ptr<Server>> Server::listen(const std::string& address, Handler& handler,
-                                               wire::TlsSource tls) {
+                                               wire::TlsSource tls, wire::LocalUsers* users) {
   ASSIGN(const wire::HostPort parsed, wire::parse_host_port(address));
   ASSIGN(const auto ips, wire::local_addresses_of(parsed.host));
-  auto server = std::make_unique<BeastServer>(handler, std::move(tls));
+  auto server = std::make_unique<BeastServer>(handler, std::move(tls), users);
   for (const std::string& ip : ips) TRY(server->bind(ip, parsed.port));
   server->start();
   return std::unique_ptr<Server>(std::move(server));

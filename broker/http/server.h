@@ -8,6 +8,7 @@
 #include <string>
 
 #include "broker/http/message.h"
+#include "wire/security/local_users.h"
 #include "wire/stream/tls_context.h"
 
 namespace strandlog::http {
@@ -46,7 +47,8 @@ class Server {
   /// kInvalidArgument if the address cannot be used. `handler` must outlive the server. With `tls`,
   /// a client may begin with a TLS handshake; the handler decides what the others get.
   static Result<std::unique_ptr<Server>> listen(const std::string& address, Handler& handler,
-                                                wire::TlsSource tls);
+                                                wire::TlsSource tls,
+                                                wire::LocalUsers* users = nullptr);
   /// Waits for the handlers that are running.
   virtual ~Server() = default;
 

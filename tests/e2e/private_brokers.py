@@ -1,10 +1,93 @@
 """On default settings, nobody but a broker's own users gets more than its probes."""
 
+import os
 import pathlib
+import shutil
+import subprocess
 
 import cases
 import cluster as c
+import pytest
 import web
+from daemons import Daemons
+
+NOBODY = 65534
+
+
+def as_user(k, *words, user=NOBODY):
+    if words[0] == "strandlog":
+        os.chmod(k.work, 0o711)
+        words = (shutil.copy(k.tool, k.work), *words[1:])
+    settings = {"user": user, "group": user, "extra_groups": [], "env": {"PATH": "/usr/bin:/bin"}}
+    return subprocess.run(words, capture_output=True, timeout=c.DEADLINE, check=False, **settings)
+
+
+def require_only_probes(k, topic="t"):
+    """The owner reads the record, and another user gets nothing but the probes."""
+    assert k.run("-s", k.server(1), "cat", topic).stdout == b"secret\n"
+    native = as_user(k, "strandlog", "-s", k.server(1), "cat", topic)
+    assert native.returncode != 0 and not native.stdout, native
+    kafka = as_user(k, "kcat", "-b", f"127.0.0.1:{k.base + 1}", "-L", "-m", "2")
+    assert kafka.returncode != 0 and not kafka.stdout, kafka
+    for path, is_served in (("health/live", True), ("metrics", False), (f"api/v1/topics/{topic}", False)):
+        script = f"import http.client as h; c = h.HTTPConnection('127.0.0.1', {k.base + 2}); "
+        script += f"c.request('GET', '/{path}'); print(c.getresponse().status)"
+        status = int(as_user(k, "/usr/bin/python3", "-c", script).stdout)
+        assert (status == 200) == is_served, (path, status)
+    return native.stderr
+
+
+def ports_of(k):
+    return [f"listen{name}=127.0.0.1:{k.base + i}" for i, name in enumerate(("", ".kafka", ".http"))]
+
+
+def start_daemon(k, *settings, **more):
+    k.start(1, *(f"--{one}" for one in ports_of(k)[1:]), *settings, **more)
+
+
+def start_packaged(k):
+    start_daemon(k, "--config", f"{c.ROOT}/deploy/debian/strandlogd.conf")
+
+
+def start_embedded(k):
+    host = [os.path.join(c.BIN, "embedded_host"), k.data(1), *ports_of(k)]
+    k.started.append(subprocess.Popen(host, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL))
+
+
+def start_by_dev_up(k):
+    k.run("dev", "up", "-n", "1", "--dir", k.dir, "--port-base", str(k.base))
+
+
+# deployment.py has the same check for the chart and Compose, which are secure instead.
+@pytest.mark.needs("namespaces")
+@pytest.mark.parametrize("start", [start_daemon, start_packaged, start_embedded, start_by_dev_up])
+def test_another_user_gets_only_the_probes(start):
+    with Daemons() as k:
+        try:
+            start(k)
+            k.wait_healthy()
+            k.produce("t", b"secret\n", "--create")
+            assert b"security.allow.plaintext" in require_only_probes(k)
+        finally:
+            k.run("dev", "down", "--dir", k.dir, code=None)
+
+
+@pytest.mark.needs("namespaces")
+def test_the_group_gets_in_and_the_log_names_a_refused_kafka_client():
+    with Daemons() as k:
+        start_daemon(k, before=("setpriv", f"--regid={NOBODY}", "--clear-groups"))
+        k.wait_healthy()
+        assert as_user(k, "strandlog", "-s", k.server(1), "health").returncode == 0
+        assert as_user(k, "kcat", "-b", k.kafka_servers, "-L", "-m", "2", user=12345).returncode != 0
+        assert "port=Kafka" in k.log() and "usermod -aG nogroup 12345" in k.log()
+
+
+@pytest.mark.needs("namespaces")
+def test_the_consent_to_plaintext_admits_everybody():
+    with Daemons() as k:
+        start_daemon(k, "--security.allow.plaintext=true")
+        k.wait_healthy()
+        assert as_user(k, "strandlog", "-s", k.server(1), "health").returncode == 0
 
 
 def test_open_metrics_need_a_known_host():

@@ -4,6 +4,7 @@ target_link_libraries(wire_samples PUBLIC strandlog_wire)
 
 strandlog_test(wire_test
   SOURCES
+    connection_verdicts_test.cc
     codec_test.cc
     expected_loss_test.cc
     frame_test.cc

@@ -137,6 +137,10 @@ void TcpServer::accept_from(int listener, std::vector<StreamEvent>& events) {
     const int socket = accept4(listener, peer, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (socket < 0 && errno == EAGAIN) return;
     if (socket < 0) break;
+    if (admits_ && !admits_(socket)) {
+      ::close(socket);
+      continue;
+    }
     last_stream_ = last_stream_.plus(1);
     epoll_event interest{EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, {.u64 = last_stream_.value}};
     if (sockets_.size() >= max_connections_() ||

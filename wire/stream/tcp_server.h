@@ -15,6 +15,8 @@ class TcpServer : public StreamServer {
   /// `max_connections` is asked at each accept; a connection above it is closed at once.
   static Result<std::unique_ptr<TcpServer>> listen(const std::vector<std::string>& addresses,
                                                    std::function<size_t()> max_connections);
+  /// A connection for whose socket `admits` is false is closed at once.
+  void admit_only(std::function<bool(int socket)> admits) { admits_ = std::move(admits); }
   /// One without listeners, for adopt().
   static Result<std::unique_ptr<TcpServer>> create();
   ~TcpServer() override;
@@ -55,6 +57,7 @@ class TcpServer : public StreamServer {
   void accept_from(int listener, std::vector<StreamEvent>& events);
 
   std::function<size_t()> max_connections_;
+  std::function<bool(int)> admits_;
   int epoll_;
   std::map<int, size_t> listeners_;  ///< sockets, with the places of their addresses
   bool may_accept_ = false;          ///< a listener's queue may have connections
