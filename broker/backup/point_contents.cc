@@ -13,6 +13,8 @@ store::RestorePoint point_of(const Catalog& catalog, const BrokerConfig& config)
   point.next_creation = catalog.next_creation();
   point.first_pack = row.first_pack;
   point.origin = row.origin;
+  if (catalog.feature_level() >= kLevelSalvage)
+    point.is_secured = !config.security.admits_anonymous();
   point.restored_from = other_archives(catalog).locations;
   return point;
 }

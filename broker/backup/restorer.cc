@@ -37,6 +37,20 @@ Result<void> check_restore(const Catalog& catalog, const wire::BackupRequest& re
                    "archive with --archive (see `strandlog backup archives`)"};
 }
 
+// An earlier format shows its security only by its users and ACLs.
+Result<void> check_security(const SecurityConfig& security, const store::RestorePoint& point,
+                            const store::PointName& name) {
+  if (security.may_take_secured_data() || point.is_secured == false) return {};
+  if (!point.is_secured.has_value()) {
+    ASSIGN(const StateImage image, StateImage::of(point, name));
+    if (image.access.users().empty() && image.access.acls().empty()) return {};
+  }
+  return Error{Code::kConflict,
+               "the backup is of a secure cluster, and this one admits anonymous clients: give its "
+               "brokers security.dir, or set security.allow.downgrade=true to give every client "
+               "all rights"};
+}
+
 // Otherwise disk.budget would make room, at the cost of any topic's records.
 Result<void> check_room(const BackupContext& context, const std::string& only_topic,
                         const store::RestorePoint& point) {
@@ -100,6 +114,7 @@ Async<BackupContext::TimedPoint> load_checked_point(BackupContext& context, std:
   BackupContext::TimedPoint chosen;
   CO_ASSIGN(chosen.name, store::choose_point(names, request.at_ms));
   AWAIT_ASSIGN(chosen.point, context.load(chosen.name));
+  CO_TRY(check_security(context.config.security, chosen.point, chosen.name));
   CO_TRY(check_restore(context.catalog, request, chosen.point));
   CO_TRY(check_room(context, request.topic, chosen.point));
   co_return chosen;

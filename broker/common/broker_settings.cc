@@ -289,7 +289,9 @@ const std::vector<BrokerSetting>& broker_settings() {
         .type = OptionType::kBool,
         .fallback = "false",
         .help = "allow a data directory that was secure to start without security.dir or with "
-                "security.mode=prepare, which gives every client all rights; one start is enough"},
+                "security.mode=prepare, which gives every client all rights; one start is enough. "
+                "It also lets such a broker restore a secure cluster's backup, or log in to a "
+                "link's source"},
        kReadByCode},
       {{.name = "max.partitions",
         .type = OptionType::kInteger,

@@ -98,8 +98,11 @@ struct SecurityConfig {
   std::function<std::optional<std::string>(const std::string&)> user_of_subject;
   /// Never null. It is replaced between turns when the file changes.
   std::shared_ptr<const security::KeyFile> keys = std::make_shared<const security::KeyFile>();
+  bool allows_downgrade = false;
 
   bool is_on() const { return mode != SecurityMode::kOff; }
+  /// It may take the records of a secure cluster, by a restore or a link.
+  bool may_take_secured_data() const { return !admits_anonymous() || allows_downgrade; }
   bool admits_anonymous() const { return mode <= SecurityMode::kPrepare; }
 };
 

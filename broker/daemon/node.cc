@@ -63,14 +63,14 @@ decoding::Download download_from(const store::WebSource::Settings& registry) {
 }
 
 /// A configuration that has lost a line must not open a secure broker's records to everybody.
-Result<void> check_downgrade(const OptionValues& values, const Settings& settings) {
+Result<void> check_downgrade(const Settings& settings) {
   const SecurityConfig& security = settings.broker.security;
-  const bool is_allowed = values.flag("security.allow.downgrade");
+  const bool is_allowed = security.allows_downgrade;
   if (!security.admits_anonymous() || !store::has_secure_mark(settings.data_dir)) {
     if (is_allowed)
       LOG(kWarn,
-          "security.allow.downgrade is not needed now: remove it, so that a later mistake "
-          "cannot turn security off");
+          "security.allow.downgrade is not needed now, unless a restore or a link takes secured "
+          "data: remove it, so that a later mistake cannot turn security off");
     return {};
   }
   const std::string cause =
@@ -245,7 +245,7 @@ Result<void> Node::Runner::open_and_serve() {
   config.directory_level = directory.format_version();
   BucketThreads objects(s3_settings_of(values_, settings_), [&ports] { ports.wake(); });
   SourceThreads sources(values_.has("link.sources.dir") ? values_.text("link.sources.dir") : "",
-                        [&ports] { ports.wake(); });
+                        config.security.may_take_secured_data(), [&ports] { ports.wake(); });
   ASSIGN(auto shard, Shard::open(config, store_id, clock, random, *opened, state.store(),
                                  ports.transport(), events_, ports.kafka_port(tokens_),
                                  &ports.worker(), ports.job_pool(), &objects, &sources));
@@ -287,7 +287,7 @@ bool Node::Runner::quarantine(const Error& why) {
 
 Result<Node> Node::prepare(OptionValues values, Settings settings) {
   for (const std::string& warning : values.warnings()) LOG(kWarn, warning);
-  TRY(check_downgrade(values, settings));
+  TRY(check_downgrade(settings));
   Node node(std::move(values), std::move(settings));
   if (node.config().security.is_on()) {
     ASSIGN(node.files_, SecurityFiles::load(node.settings_.security_paths, node.config().id));

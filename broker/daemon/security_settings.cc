@@ -95,6 +95,7 @@ Result<void> read_listener_files(const OptionValues& values, Settings& settings)
 
 Result<void> read_security_settings(const OptionValues& values, Settings& settings) {
   settings.has_open_metrics = values.flag("http.metrics.open");
+  settings.broker.security.allows_downgrade = values.flag("security.allow.downgrade");
   settings.is_private = !values.flag("security.allow.plaintext");
   if (!values.has("security.dir")) {
     // A broker must not run in plaintext while its operator believes otherwise.

@@ -111,6 +111,14 @@ class SourceThreads::Channel {
       connection_.reset();
       return Error{Code::kDenied, "the source's file must turn on TLS and the check of host names"};
     }
+    if (!owner_.may_log_in_ &&
+        (profile.login || (profile.tls && !profile.tls->certificate.empty()))) {
+      connection_.reset();
+      return Error{
+          Code::kConflict,
+          "the source needs a login, and this cluster would serve its records to anonymous "
+          "clients: give the brokers security.dir, or set security.allow.downgrade=true"};
+    }
     std::vector<wire::HostPort> servers = profile.servers;
     if (!route_.address.empty()) {
       servers.clear();
@@ -143,8 +151,8 @@ class SourceThreads::Channel {
   std::thread thread_;
 };
 
-SourceThreads::SourceThreads(std::string directory, std::function<void()> wake)
-    : directory_(std::move(directory)), wake_(std::move(wake)) {}
+SourceThreads::SourceThreads(std::string directory, bool may_log_in, std::function<void()> wake)
+    : directory_(std::move(directory)), may_log_in_(may_log_in), wake_(std::move(wake)) {}
 
 SourceThreads::~SourceThreads() { is_stopping_ = true; }
 

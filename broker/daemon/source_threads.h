@@ -16,7 +16,8 @@ namespace strandlog::broker {
 class SourceThreads final : public SourceNetwork {
  public:
   /// `directory` is link.sources.dir. The threads call `wake` after each response.
-  SourceThreads(std::string directory, std::function<void()> wake);
+  /// Without `may_log_in`, it refuses a source that wants a login or a client certificate.
+  SourceThreads(std::string directory, bool may_log_in, std::function<void()> wake);
   ~SourceThreads() override;
 
   void send(const Route& route, std::vector<Bytes> request, Done done) override;
@@ -29,6 +30,7 @@ class SourceThreads final : public SourceNetwork {
   void complete(uint64_t id, Result<Response> response);
 
   const std::string directory_;
+  const bool may_log_in_;
   const std::function<void()> wake_;
   std::atomic<bool> is_stopping_ = false;
   std::atomic<uint64_t> last_connection_ = 0;

@@ -9,7 +9,8 @@
 namespace strandlog::store {
 namespace {
 
-constexpr uint32_t kFirstPointFormat = 1, kPackedPointFormat = 2, kPointFormat = 3;
+constexpr uint32_t kFirstPointFormat = 1, kPackedPointFormat = 2, kPointFormat = 3,
+                   kSecuredPointFormat = 4;
 
 Error corrupt_point() { return {Code::kCorruption, "the restore point is corrupt"}; }
 
@@ -144,7 +145,8 @@ void get_origins(FieldReader& reader, RestorePoint& point) {
 
 uint32_t format_of(const RestorePoint& point) {
   if (point.steady_ms == 0) return kFirstPointFormat;
-  return point.catalog ? kPointFormat : kPackedPointFormat;
+  if (!point.catalog) return kPackedPointFormat;
+  return point.is_secured.has_value() ? kSecuredPointFormat : kPointFormat;
 }
 
 Result<TopicPoint> get_topic(FieldReader& reader) {
@@ -219,6 +221,7 @@ Bytes RestorePoint::encode() const {
   for (const std::string& request : requests) writer.blob(view_of(request));
   if (format_of(*this) >= kPackedPointFormat) put_extension(writer, *this);
   if (format_of(*this) >= kPointFormat) put_origins(writer, *this);
+  if (format_of(*this) >= kSecuredPointFormat) writer.number<uint8_t>(is_secured == true ? 1 : 0);
   std::vector<uint8_t> bytes = writer.take();
   store_le<uint32_t>(bytes.data(), crc32c(ByteView(bytes).subspan(sizeof(uint32_t))));
   return Bytes::take(std::move(bytes));
@@ -229,7 +232,7 @@ Result<RestorePoint> RestorePoint::decode(ByteView bytes) {
   const auto crc = reader.number<uint32_t>();
   const auto format = reader.number<uint32_t>();
   if (!reader.ok() || crc != crc32c(bytes.subspan(sizeof crc))) return corrupt_point();
-  if (format < kFirstPointFormat || format > kPointFormat)
+  if (format < kFirstPointFormat || format > kSecuredPointFormat)
     return Error{Code::kUnsupported, "a newer version of Strandlog wrote this restore point"};
   RestorePoint point{reader.uuid<ClusterId>(), reader.varint(), reader.varint()};
   for (uint64_t left = reader.varint(); left > 0; --left) {
@@ -239,6 +242,7 @@ Result<RestorePoint> RestorePoint::decode(ByteView bytes) {
     point.requests.emplace_back(text_of(reader.blob()));
   if (format >= kPackedPointFormat) get_extension(reader, point);
   if (format >= kPointFormat) get_origins(reader, point);
+  if (format >= kSecuredPointFormat) point.is_secured = reader.number<uint8_t>() != 0;
   if (!reader.finished()) return corrupt_point();
   return point;
 }

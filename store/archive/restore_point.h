@@ -95,6 +95,8 @@ struct RestorePoint {
   // From format 3, whose requests also have links, adoptions and the configs of single brokers:
   std::optional<LogPosition> catalog = {};   ///< without it, the point has an earlier format
   std::vector<LogPosition> group_logs = {};  ///< of each partition of __groups
+  /// From format 4 and feature level 24: the cluster admitted no anonymous clients.
+  std::optional<bool> is_secured = {};
   bool operator==(const RestorePoint&) const = default;
 
   Bytes encode() const;

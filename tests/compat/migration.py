@@ -284,7 +284,8 @@ def compare(kafka, k):
 def test_under_traffic_and_crashes():
     if not peer_systems.kafka_jars():
         raise c.Skipped("it needs Java and Kafka's jars")
-    with Source() as kafka, with_sources() as k, concurrent.futures.ThreadPoolExecutor(len(CODECS)) as pool:
+    target = with_sources(settings={"security.allow.downgrade": "true"})
+    with Source() as kafka, target as k, concurrent.futures.ThreadPoolExecutor(len(CODECS)) as pool:
         kafka.launch(0)
         c.wait_for("three brokers", lambda: len(kafka.metadata().brokers) == 3)
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": kafka.servers, "log_level": 0})

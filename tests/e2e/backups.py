@@ -48,7 +48,7 @@ def test_users_queues_and_settings_return(archive):
         c.require("queue-records-dropped" not in k.events(1), "the seal counts as a loss")
         restore(k, archive)  # changes nothing
         same(k.on_cluster("cat", "t").stdout, b"good\nbad\nwaiting\nnew\n")
-    with c.Cluster(1) as k:
+    with c.Cluster(1, {"security.allow.downgrade": "true"}) as k:
         c.require(b"no security" in restore(k, archive).stderr, "no warning about the users")
 
 

@@ -453,7 +453,7 @@ def test_a_dead_job_is_redriven_once_after_a_promotion():
 
 
 def test_migrate_asks_for_a_missing_right_before_it_asks_to_stop_the_clients():
-    with with_sources(1, secure=True) as old, with_sources(1) as new:
+    with with_sources(1, secure=True) as old, with_sources(1, secure=True) as new:
         old.on_cluster("topic", "create", "t")
         secure.create_user(old, "mover", "read,describe-configs --topic=*")
         add_source(new, "old", secure.kafka_settings(old, "mover"))

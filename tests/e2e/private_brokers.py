@@ -8,6 +8,7 @@ import subprocess
 import cases
 import cluster as c
 import pytest
+import secure
 import web
 from daemons import Daemons
 
@@ -88,6 +89,49 @@ def test_the_consent_to_plaintext_admits_everybody():
         start_daemon(k, "--security.allow.plaintext=true")
         k.wait_healthy()
         assert as_user(k, "strandlog", "-s", k.server(1), "health").returncode == 0
+
+
+def back_up_secret(k):
+    pathlib.Path(k.path("input")).write_text("secret\n")
+    with open(k.path("input"), "rb") as records:
+        k.on_cluster("produce", "t", "--create", stdin=records)
+    k.on_cluster("backup", "create")
+
+
+@pytest.mark.parametrize("level", ["23", "24"])
+def test_a_secure_backup_needs_consent_to_reach_an_open_cluster(tmp_path, level):
+    url = f"file://{tmp_path}"
+    with c.Cluster(1, {"archive.url": url, "feature.level.max": level}, secure=True) as old:
+        if level == "23":
+            secure.create_user(old, "clerk")
+        back_up_secret(old)
+    with Daemons() as k:
+        restores = (["backup", "restore-topic", "t", "--url", url], ["cluster", "init", "--from-backup", url])
+        k.start(1)
+        k.wait_healthy()
+        for words in restores:
+            assert b"security.allow.downgrade" in k.on_cluster(*words, code=6).stderr
+        k.stop(1)
+        k.start(1, "--security.allow.downgrade=true")
+        k.wait_healthy()
+        k.on_cluster(*restores[0])
+        assert k.lines("t") == [b"secret"]
+
+
+def test_a_link_that_logs_in_needs_consent_to_reach_an_open_cluster(tmp_path):
+    with c.Cluster(1, secure=True) as source, Daemons() as k:
+        source.on_cluster("topic", "create", "t")
+        login = secure.kafka_settings(source, "admin", secure.admin_password(secure.keys_of(source)))
+        (tmp_path / "old.properties").write_text("".join(f"{key}={value}\n" for key, value in login.items()))
+        k.start(1, f"--link.sources.dir={tmp_path}")
+        k.wait_healthy()
+        refused = k.on_cluster("link", "create", "old", code=None)
+        assert refused.returncode != 0 and b"security.allow.downgrade" in refused.stdout + refused.stderr
+        assert k.json("topic", "list") == []
+        k.stop(1)
+        k.start(1, f"--link.sources.dir={tmp_path}", "--security.allow.downgrade=true")
+        k.wait_healthy()
+        k.on_cluster("link", "create", "old")
 
 
 def test_open_metrics_need_a_known_host():

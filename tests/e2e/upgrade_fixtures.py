@@ -333,7 +333,7 @@ def check_state_image(k, restored):
     formats = {struct.unpack_from("<I", pathlib.Path(point).read_bytes(), 4)[0] for point in points}
     c.require(formats == {3}, formats)
     with Daemons() as empty:
-        start(empty)
+        start(empty, "--security.allow.downgrade=true")
         empty.wait_healthy()
         effects = empty.json("backup", "plan", f"--url=file://{k.data(1)}/archive")["effects"]
     c.require(("dropped", "link", "old") in [tuple(one.values())[:3] for one in effects], effects)
@@ -344,7 +344,7 @@ def check_backup(k, level):
     c.require(k.lines("restored") == k.lines("jobs"), "the restored topic differs")
     c.require(k.json("backup", "status")["restore"]["state"] == "done", "the restore is forgotten")
     with Daemons() as other:
-        start(other)
+        start(other, "--security.allow.downgrade=true")
         other.wait_healthy()
         other.on_cluster("cluster", "init", f"--from-backup=file://{k.data(1)}/archive")
         check_queue(other)

@@ -28,7 +28,7 @@ class Standby(Daemons):
 
     def start_links(self):
         settings = (f"--listen.kafka={self.address}", f"--link.sources.dir={self.work}")
-        self.start(1, *settings, "--security.allow.plaintext=true")
+        self.start(1, *settings, "--security.allow.plaintext=true", "--security.allow.downgrade=true")
         self.wait_healthy()
         rights = ("read,describe-configs --topic=*", "describe,describe-configs --group=*")
         secure.create_user(self.main, "mover", *rights, "describe --cluster")

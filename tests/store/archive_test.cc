@@ -106,6 +106,7 @@ TEST(Archive, RestorePointsDecodeOnlyUnchanged) {
       point.topics.back().epoch_base = i;
       point.topics.back().former_queues.assign(i % 3, {"q", {{5}}, {random()}});
     }
+    if (i >= 35) point.is_secured = i % 2 == 0;  // format 4
     point.requests.emplace_back(random() % 50, '\0');
     std::string bytes(point.encode().text());
     EXPECT_EQ(RestorePoint::decode(view_of(bytes)).value(), point);
