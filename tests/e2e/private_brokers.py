@@ -134,6 +134,30 @@ def test_a_link_that_logs_in_needs_consent_to_reach_an_open_cluster(tmp_path):
         k.on_cluster("link", "create", "old")
 
 
+@pytest.mark.needs("namespaces")
+@pytest.mark.parametrize("is_secure", [False, True])
+def test_a_drill_is_as_closed_as_its_backup_and_cannot_read_production(tmp_path, is_secure):
+    url = f"file://{tmp_path}"
+    with c.Cluster(1, {"archive.url": url}, secure=is_secure) as production, Daemons() as k:
+        back_up_secret(production)
+        k.run("profile", "create", "production", "-s", production.servers)
+        k.run("profile", "use", "production")
+        up = ("dev", "up", "-n", "1", "--dir", k.dir, "--port-base", str(k.base), "--from-backup", url)
+        try:
+            assert f"export XDG_CONFIG_HOME={k.dir}-profile".encode() in k.run(*up, code=6).stderr
+            other_shell, k.env["XDG_CONFIG_HOME"] = k.env["XDG_CONFIG_HOME"], f"{k.dir}-profile"
+            assert k.run(*up[:-1], f"{url}/mistyped", code=None).returncode != 0
+            k.run(*up)
+            assert k.run("cat", "t").stdout == b"secret\n"
+            assert os.path.exists(f"{k.dir}/security/admin.key") == is_secure
+            require_only_probes(k)
+            k.env["XDG_CONFIG_HOME"] = other_shell
+            assert not os.path.exists(f"{other_shell}/strandlog/profile")
+            assert production.servers.encode() in k.run("profile", "show").stdout
+        finally:
+            k.run("dev", "down", "--dir", k.dir, code=None)
+
+
 def test_open_metrics_need_a_known_host():
     with c.Cluster(1, {"http.metrics.open": "true"}, secure=True) as k:
         url = k.http(1).replace("https:", "http:") + "/metrics"

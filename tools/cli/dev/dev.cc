@@ -251,17 +251,46 @@ void suggest_first_steps(const Invocation& invocation, const DevCluster& cluster
   }
 }
 
-Result<Exit> up(Invocation& invocation) {
-  const auto begun = Clock::now();
-  const OnInterrupt on_interrupt({});
+// The commands of a drill would read another cluster, and look successful. A drill may replace only
+// the profile of another `dev up`.
+Result<void> check_shell_for_drill(const Invocation& invocation) {
+  const auto variable = [&](const char* name) {
+    const auto found = invocation.line.environment.find(name);
+    return found == invocation.line.environment.end() ? std::string() : found->second;
+  };
+  ASSIGN(const std::string directory, absolute_path(invocation.values.text("dir")));
+  const std::string own_config = directory + "-profile";
+  std::string profile = variable("STRANDLOG_PROFILE");
+  if (profile.empty()) {
+    ASSIGN(profile, Profiles(profile_path()).selected());
+  }
+  const auto text = read_file(profile_path());
+  const bool has_default = text.ok() && !text->empty();
+  std::string other;
+  if (!has_default && variable("XDG_CONFIG_HOME") != own_config &&
+      accepts_connections("127.0.0.1:7400"))
+    other = "the broker at 127.0.0.1:7400, as every shell without a profile does";
+  if (profile != kDefaultProfile || (has_default && !text->starts_with(kOurs)))
+    other = "the profile " + profile;
+  for (const char* name : {"STRANDLOG_KEY_FILE", "STRANDLOG_SERVERS"}) {
+    if (!variable(name).empty() && !variable(name).starts_with(directory + "/")) other = name;
+  }
+  if (other.empty()) return {};
+  return Error{Code::kConflict,
+               "this shell's commands use " + other +
+                   ". To point only this shell at the drill, run this line, and repeat the "
+                   "command:\n  unset STRANDLOG_SERVERS STRANDLOG_KEY_FILE STRANDLOG_PROFILE; "
+                   "export XDG_CONFIG_HOME=" +
+                   shell_word(own_config)};
+}
+
+/// Starts the brokers, and initializes a new cluster.
+Result<client::ClusterDescription> bring_up(const Invocation& invocation, DevCluster& cluster) {
   const auto& values = invocation.values;
   ASSIGN(const auto program, program_beside("strandlogd"));
-  ASSIGN(const auto backup, from_backup_of(invocation));
-  ASSIGN(auto cluster, DevCluster::open_or_make(values.text("dir"), given(values, "brokers"),
-                                                given(values, "port-base"), values.flag("secure")));
   if (cluster.is_secure()) TRY(cluster.write_client_files());
   TRY(apply_dev_settings(cluster, values.list("set"), program));
-  if (values.has("set") && !running(cluster).empty())
+  if (values.has("set") && !values.has("from-backup") && !running(cluster).empty())
     invocation.note("brokers that are running use the new settings after their next start");
   std::vector<int> all;
   for (int broker = 1; broker <= cluster.size(); ++broker) all.push_back(broker);
@@ -281,7 +310,46 @@ Result<Exit> up(Invocation& invocation) {
     TRY(lift(founder.admin().found(founders)));
   }
   TRY(bringup.wait_ready(brokers));
-  ASSIGN(const auto description, bringup.wait_registered(brokers));
+  return bringup.wait_registered(brokers);
+}
+
+Result<DevCluster> open_for_up(const OptionValues& values, bool is_secure) {
+  return DevCluster::open_or_make(values.text("dir"), given(values, "brokers"),
+                                  given(values, "port-base"), is_secure);
+}
+
+// Only the brokers have the settings to read the archive. So a new cluster asks them first, and is
+// deleted again if they refuse.
+Result<bool> needs_secure_drill(const Invocation& invocation, const client::RestoreSpec& backup) {
+  if (std::filesystem::exists(invocation.values.text("dir") + "/dev.json")) return false;
+  ASSIGN(auto cluster, open_for_up(invocation.values, false));
+  TRY(bring_up(invocation, cluster));
+  ASSIGN(auto client, dev_client(cluster, kReadyPatience));
+  const auto plan = client.admin().plan_restore(backup);
+  if (plan.ok()) return false;
+  for (int broker = 1; broker <= cluster.size(); ++broker) TRY(cluster.kill(broker));
+  TRY(cluster.remove_all());
+  if (!plan.error().text.contains("security.allow.downgrade")) return lift(plan).error();
+  invocation.note("the backup is of a secure cluster, so the drill is secure too, with new keys");
+  return true;
+}
+
+Result<Exit> up(Invocation& invocation) {
+  const auto begun = Clock::now();
+  const OnInterrupt on_interrupt({});
+  const auto& values = invocation.values;
+  TRY(program_beside("strandlogd"));
+  ASSIGN(const auto backup, from_backup_of(invocation));
+  bool is_secure = values.flag("secure");
+  if (backup) TRY(check_shell_for_drill(invocation));
+  if (backup && !is_secure) {
+    ASSIGN(is_secure, needs_secure_drill(invocation, *backup));
+  }
+  ASSIGN(auto cluster, open_for_up(values, is_secure));
+  ASSIGN(const auto description, bring_up(invocation, cluster));
+  const auto brokers = running(cluster);
+  ASSIGN(auto client, dev_client(cluster));
+  auto admin = client.admin();
   const auto selected = select_profile(cluster);
   const double seconds = std::chrono::duration<double>(Clock::now() - begun).count();
   invocation.note(
@@ -453,11 +521,11 @@ std::vector<Command> dev_commands() {
                  "a broker setting, saved in every broker's configuration file; may be repeated"}}),
        .examples = {"strandlog dev up -n 3"},
        .json = json,
-       .exits =
-           {{Exit::kUnreachable, "not ready within 30 s"},
-            {Exit::kConflict,
-             "a port is in use, or the directory holds a cluster with another size or other ports"},
-            {Exit::kCorruption, "dev.json is corrupt"}},
+       .exits = {{Exit::kUnreachable, "not ready within 30 s"},
+                 {Exit::kConflict,
+                  "a port is in use, the directory holds a cluster with another size or other "
+                  "ports, or this shell would not reach the drill of --from-backup"},
+                 {Exit::kCorruption, "dev.json is corrupt"}},
        .handler = up},
       {.path = "dev status",
        .summary = "show each broker's process and state",
