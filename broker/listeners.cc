@@ -56,6 +56,7 @@ wire::ListConnectionsAnswer Listeners::list_connections(
 }
 
 void Listeners::tick() {
+  gate.watch_seeds();
   gate.look_for_silent_brokers();
   forwarder.expire();
   admin.tick();

@@ -108,6 +108,7 @@ Result<std::unique_ptr<Shard>> Shard::open(const BrokerConfig& config, StoreId s
   if (config.found_alone) shard->cluster_->founding.found_alone();
   for (const std::string& seed : config.seeds) shard->peers_.add_seed(seed);
   shard->cluster_->control.join_if_founded(shard->cluster_->founding);
+  shard->listeners_->gate.watch_seeds();
   if (shard->broker_state_.founding == wire::FoundingState::kBlank) {
     shard->reporter_.tell(events::kBlank, {kv("broker", config.id), kv("listen", config.advertise),
                                            kv("seeds", config.seeds.size())});
@@ -293,8 +294,10 @@ void Shard::send() {
   told_deferred_ = partitions_->appends.bytes();
   broker_state_.is_registered =
       cluster_->control.follower().begun() && !cluster_->control.follower().registration();
-  const bool waits = turn_.now < broker_state_.waits_until;
-  if (broker_state_.is_registered && !waits && !peers_.has_to_send(turn_.now, config_.heartbeat_ms))
+  const bool waits = turn_.now < broker_state_.waits_until || broker_state_.awaits_seeds;
+  const bool doubts_seeds = listeners_->gate.doubts_seeds();
+  if (broker_state_.is_registered && !waits && !doubts_seeds &&
+      !peers_.has_to_send(turn_.now, config_.heartbeat_ms))
     return;
   Peers::Announcement announcement;
   announcement.cluster = broker_state_.cluster;
@@ -307,6 +310,7 @@ void Shard::send() {
   if (broker_state_.founding == wire::FoundingState::kFounded)
     announcement.document = &*cluster_->founding.document();
   announcement.waits = waits;
+  announcement.doubts_seeds = doubts_seeds;
   if (!announcement.waits) announcement.registration = cluster_->control.follower().registration();
   announcement.outcast = !broker_state_.outcast.empty();
   announcement.catalog = cluster_->control.report();

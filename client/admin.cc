@@ -231,6 +231,9 @@ Result<void> Admin::write_off(const std::string& topic, int32_t partition) {
 Result<void> Admin::write_off(const std::string& topic, int32_t partition, ArchiveUse archive) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).write_off(topic, partition, archive);
 }
+Result<std::vector<int32_t>> Admin::waiting_brokers(bool admit) {
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).waiting_brokers(admit);
+}
 Result<StatePlan> Admin::plan_recovery(ArchiveUse archive) {
   return AdminCore(impl_->runtime, timeouts(impl_->config)).plan_recovery(archive);
 }

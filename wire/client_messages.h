@@ -243,9 +243,14 @@ struct ListConnectionsRequest {
 };
 
 struct FoundRequest {
-  enum class Step : uint8_t { kInspect = 0, kPrepare = 1, kCommit = 2 };
+  enum class Step : uint8_t {
+    kInspect = 0,
+    kPrepare = 1,
+    kCommit = 2,
+    kJoin = 3,  ///< an empty broker joins the running cluster of `document`
+  };
   Step step = Step::kInspect;
-  std::optional<FoundingDocument> document;  ///< prepare and commit
+  std::optional<FoundingDocument> document;  ///< except for kInspect
   bool operator==(const FoundRequest&) const = default;
 };
 

@@ -271,6 +271,8 @@ struct PeerMessage {
   uint64_t commits_seen = 0;  ///< the last list of `to_boot` that followed without a gap
   std::optional<LifetimeReport> lifetimes = {};   ///< with `faulty`; version 0.5.0 sends none
   std::optional<ReadBackReport> read_backs = {};  ///< with `faulty`
+  /// To a seed, which responds on the same link with its `cluster`. Version 0.5.0 does not.
+  bool asks_cluster = false;
   bool operator==(const PeerMessage&) const = default;
 };
 

@@ -104,6 +104,7 @@ struct ChangeTexts {
                : Texts();
   }
   Texts operator()(const wire::FoundRequest& request) const {
+    if (request.step == wire::FoundRequest::Step::kJoin) return {"take in an empty broker"};
     return request.step == wire::FoundRequest::Step::kCommit ? Texts{"initialize the cluster"}
                                                              : Texts();
   }

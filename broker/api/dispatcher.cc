@@ -242,6 +242,8 @@ Result<void> Dispatcher::check_in_cluster() const {
                      "cluster init -s " +
                      self_.address.client_address + ",…"};
   }
+  if (broker_state_.awaits_seeds)
+    return Error{Code::kStale, "this broker is waiting for its seeds: try another broker"};
   if (!broker_state_.outcast.empty()) {
     return Error{Code::kStale, broker_state_.outcast + ": try another broker"};
   }

@@ -43,6 +43,7 @@ void PeerGate::keep_remembered_stores() {
 }
 
 PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) {
+  if (message.asks_cluster) peers_.tell_cluster(link, broker_state_.cluster);
   compare_past(message);
   if (!broker_state_.outcast.empty()) {  // the catalog's leader, who lets it go, may be news to it
     if (message.registration && check_address(message.registration->address).ok()) {
@@ -88,12 +89,44 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
   return Sender::kMember;
 }
 
-// A blank broker joins a cluster that expects its ID, or that it has greeted as a seed, which is
-// the only way to learn its boot ID. Any other caller wants the former owner of this address.
+// A blank broker shows its boot ID only to its seeds, so a caller that knows it is one of them. Any
+// other caller may want the former owner of this address. Without other seeds, its ID must do.
 bool PeerGate::is_meant_for_another(const wire::PeerMessage& message) const {
-  if (broker_state_.founding != wire::FoundingState::kBlank || message.cluster.is_nil())
+  if (broker_state_.founding != wire::FoundingState::kBlank || message.to_boot == self_.boot_id)
     return false;
-  return message.to_broker != self_.address.broker && message.to_boot != self_.boot_id;
+  return seeds_.has_others() ||
+         (!message.cluster.is_nil() && message.to_broker != self_.address.broker);
+}
+
+void PeerGate::on_response(LinkId link, const wire::PeerMessage& message) {
+  if (const std::string* seed = peers_.seed_of(link)) {
+    if (message.boot_id == self_.boot_id) seeds_.note_own(*seed);
+    seeds_.note(*seed, message.cluster, turn_.now);
+    watch_seeds();
+  }
+  on_refusal(message);
+}
+
+// A directory at a new address may be in the wrong place, so it first gives its seeds a moment.
+void PeerGate::watch_seeds() {
+  constexpr int64_t kAwaitSeedsMs = 2000;
+  const ClusterId& own = broker_state_.cluster;
+  if (const auto other = seeds_.contradiction(own, turn_.now)) {
+    broker_state_.failure =
+        Error{Code::kWrongIdentity,
+              "this data directory belongs to cluster " + own.text() +
+                  ", but most of the broker's seeds belong to cluster " + other->text() +
+                  ": correct data.dir or its volume, or else the setting seeds"};
+    broker_state_.awaits_seeds = true;
+    return;
+  }
+  if (!asks_seeds_since_ && turn_.now != Time{}) asks_seeds_since_ = turn_.now;
+  const auto known = catalog_.brokers().find(self_.address.broker);
+  const bool has_moved = known == catalog_.brokers().end() ||
+                         known->second.address.peer_address != self_.address.peer_address;
+  broker_state_.awaits_seeds =
+      !own.is_nil() && has_moved && doubts_seeds() && !seeds_.have_all_responded() &&
+      turn_.now < asks_seeds_since_.value_or(turn_.now).plus_ms(kAwaitSeedsMs);
 }
 
 bool PeerGate::expects(BrokerId broker) const {

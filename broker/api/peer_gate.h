@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/metrics.h"
+#include "broker/api/seed_opinions.h"
 #include "broker/catalog/catalog.h"
 #include "broker/cluster/founding.h"
 #include "broker/common/broker_state.h"
@@ -52,8 +53,13 @@ class PeerGate {
   Result<void> restore();
   /// Tells a refused sender why, on `link`. May complete this broker's bootstrap.
   Sender admit(LinkId link, const wire::PeerMessage& message);
-  /// A message on an outgoing link: the peer has refused this broker.
-  void on_refusal(const wire::PeerMessage& reminder);
+  /// A message on an outgoing link: a seed names its cluster, or a peer has refused this broker.
+  void on_response(LinkId link, const wire::PeerMessage& message);
+  /// Stops a broker whose seeds contradict its cluster. Call it at startup, and at each tick.
+  void watch_seeds();
+  bool doubts_seeds() const {
+    return seeds_.has_others() && !seeds_.is_confirmed(broker_state_.cluster);
+  }
   /// The sender's store is the one that the catalog names for its broker ID.
   bool is_current_store(const wire::PeerMessage& message) const;
   /// The sender's registration, if it is consistent and its ID is free; otherwise null.
@@ -73,6 +79,7 @@ class PeerGate {
     Time both;          ///< the first process was still alive at this time
   };
 
+  void on_refusal(const wire::PeerMessage& reminder);
   void compare_past(const wire::PeerMessage& message);
   bool is_meant_for_another(const wire::PeerMessage& message) const;
   void refuse(LinkId link, const wire::PeerMessage& message, const std::string& why);
@@ -93,6 +100,8 @@ class PeerGate {
   EventReporter& reporter_;
   Founding& founding_;
   ControlPlane& control_;
+  SeedOpinions seeds_{config_};
+  std::optional<Time> asks_seeds_since_;
   bool place_taken_ = false;  ///< the event has been reported
   std::map<std::pair<BrokerId, StoreId>, Second> doubled_;
   struct Refusal {

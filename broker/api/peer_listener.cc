@@ -70,7 +70,7 @@ void PeerListener::on_event(const NetEvent& event) {
   if (!event.denial.empty()) return;
   const auto message = wire::decode_peer_message(event.message.control);
   if (!event.incoming) {
-    if (message.ok()) gate_.on_refusal(*message);
+    if (message.ok()) gate_.on_response(event.link, *message);
     return;
   }
   const auto frames = message.ok() && message->has_packed_frames

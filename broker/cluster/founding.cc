@@ -116,6 +116,14 @@ Result<void> Founding::commit(const wire::FoundingDocument& document) {
   return {};
 }
 
+Result<void> Founding::join(const wire::FoundingDocument& document) {
+  if (!document_ && !document.cluster.is_nil() && !document.catalog_group.is_nil())
+    on_peer_document(document);
+  if (!document.cluster.is_nil() && broker_state_.cluster == document.cluster) return {};
+  return Error{Code::kConflict,
+               name_of(self_.address.broker) + " cannot join cluster " + document.cluster.text()};
+}
+
 wire::FoundAnswer Founding::report() const {
   return {broker_state_.founding, self_.address, document_};
 }
@@ -127,8 +135,9 @@ void Founding::handle(const ReplyTo& to, const wire::FoundRequest& request) {
       to.fail(Code::kInvalidArgument, "this initialization step needs the bootstrap document");
       return;
     }
-    auto done =
-        request.step == Step::kPrepare ? prepare(*request.document) : commit(*request.document);
+    const Result<void> done = request.step == Step::kPrepare  ? prepare(*request.document)
+                              : request.step == Step::kCommit ? commit(*request.document)
+                                                              : join(*request.document);
     if (!done.ok()) {
       to.fail(done.error().code, done.error().text);
       return;

@@ -51,6 +51,7 @@ class Founding {
  private:
   Result<void> prepare(const wire::FoundingDocument& document);
   Result<void> commit(const wire::FoundingDocument& document);
+  Result<void> join(const wire::FoundingDocument& document);
   void keep(wire::FoundingState state, const wire::FoundingDocument& document);
   wire::FoundAnswer report() const;
 

@@ -18,6 +18,8 @@ struct BrokerState {
   std::string outcast;
   /// PeerGate: another process has this broker's ID. The broker does not claim the ID until then.
   Time waits_until;
+  /// PeerGate: its seeds may yet contradict its cluster, so it neither registers nor serves.
+  bool awaits_seeds = false;
   /// LogApplier: why this broker has stopped applying a log; empty while it has not.
   std::string unsupported_entry;
   /// FloorGate: the cluster is not known to have the floor level, so only the catalog runs.

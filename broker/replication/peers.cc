@@ -13,7 +13,7 @@ constexpr size_t kBulkMessageBytes = 1u << 20;
 constexpr size_t kRaftMessages = 2048;  // of one message: its control frame has a bound
 constexpr size_t kUsualRaftMessages = 8;
 constexpr size_t kNotices = 8192;
-constexpr int64_t kSeedMs = 300;
+constexpr int64_t kSeedMs = 300, kDoubtfulSeedMs = 2000;
 constexpr int64_t kForgetStrangerMs = 10'000;
 }  // namespace
 
@@ -293,18 +293,23 @@ void Peers::flush(Time now, int64_t heartbeat_ms, const Announcement& announceme
     peer.answer_now = false;
     if (due) peer.last_sent = now;
   }
-  greet(sought_, announcement, now);
+  greet(sought_, announcement, now, kSeedMs);
   // After a start until the catalog knows of it: all others may have moved, too.
   const bool is_known = !announcement.registration && !announcement.waits;
-  if (announcement.founding == wire::FoundingState::kFounded && is_known) return;
-  greet(seeds_, announcement, now);
+  if (announcement.founding != wire::FoundingState::kFounded || !is_known) {
+    greet(seeds_, announcement, now, kSeedMs);
+  } else if (announcement.doubts_seeds) {
+    greet(seeds_, announcement, now, kDoubtfulSeedMs);
+  }
 }
 
-void Peers::greet(std::map<std::string, Seed>& seeds, const Announcement& announcement, Time now) {
+void Peers::greet(std::map<std::string, Seed>& seeds, const Announcement& announcement, Time now,
+                  int64_t interval_ms) {
   for (auto& [address, seed] : seeds) {
-    if (now < seed.last_sent.plus_ms(kSeedMs)) continue;
+    if (now < seed.last_sent.plus_ms(interval_ms)) continue;
     wire::PeerMessage message = envelope(nullptr, announcement, now);
     message.registration = own_claim(announcement);
+    message.asks_cluster = announcement.doubts_seeds;
     transmit(seed.link, std::move(message), {});
     seed.last_sent = now;
   }
@@ -389,6 +394,18 @@ void Peers::remind(LinkId link, const wire::PeerMessage& refused, const ClusterI
   message.released = place == Place::kReleased;
   message.taken = place == Place::kTaken;
   transmit(link, std::move(message), {});
+}
+
+void Peers::tell_cluster(LinkId link, const ClusterId& cluster) {
+  Announcement announcement;
+  announcement.cluster = cluster;
+  transmit(link, envelope(nullptr, announcement, {}), {});
+}
+
+const std::string* Peers::seed_of(LinkId link) const {
+  const auto found =
+      std::ranges::find(seeds_, link, [](const auto& one) { return one.second.link; });
+  return found == seeds_.end() ? nullptr : &found->first;
 }
 
 void Peers::trust(const wire::PeerMessage& message) {

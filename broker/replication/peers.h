@@ -57,6 +57,7 @@ class Peers {
     std::optional<uint64_t> longest_log = {};          ///< for all of them to fit its budget
     bool outcast = false;  ///< this store is an older copy: nothing else is said
     bool waits = false;    ///< another process lives under its number, which it does not claim
+    bool doubts_seeds = false;  ///< none has confirmed its cluster yet, so it keeps asking them
     wire::WallClocks clocks = {};
     wire::CatalogReport catalog = {};
     const wire::SpaceReport* space = nullptr;
@@ -128,6 +129,10 @@ class Peers {
   /// Tells whoever was refused, where it spoke, what is remembered of its store, and of its place
   /// in the cluster.
   void remind(LinkId link, const wire::PeerMessage& refused, const ClusterId& cluster, Place place);
+  /// Responds to a message with `asks_cluster`, on its link.
+  void tell_cluster(LinkId link, const ClusterId& cluster);
+  /// The address of the seed whose link this is; null for other links.
+  const std::string* seed_of(LinkId link) const;
   /// Messages that the transport did not take, ever.
   uint64_t dropped() const { return dropped_; }
   /// Raft messages and commit lists that were sent, ever.
@@ -189,7 +194,8 @@ class Peers {
     if (announcement.waits) return std::nullopt;
     return wire::RegisterReport{self_.address, self_.boot_epoch, self_.software};
   }
-  void greet(std::map<std::string, Seed>& seeds, const Announcement& announcement, Time now);
+  void greet(std::map<std::string, Seed>& seeds, const Announcement& announcement, Time now,
+             int64_t interval_ms);
   Outbox& control_box(Peer& peer);
   std::string why_not(const wire::PeerMessage& message, const ClusterId& cluster) const;
   wire::PeerMessage envelope(const Peer* peer, const Announcement& announcement, Time now) const;

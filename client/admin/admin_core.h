@@ -71,6 +71,7 @@ class AdminCore {
   /// One request of force_recovery(). True if the controller has it, and false if the catalog's
   /// survivors have.
   Result<bool> request_recovery(const RecoverySpec& spec);
+  Result<std::vector<int32_t>> waiting_brokers(bool admit);
   Result<StatePlan> plan_recovery(ArchiveUse archive);
   Result<RecoveryProgress> follow_recovery(ArchiveUse archive);
   Result<std::vector<UnknownReplica>> discard_unknown_replicas(const std::string& topic,

@@ -271,6 +271,42 @@ Result<void> AdminCore::write_off_catalog(const Answered& metadata,
   return {};
 }
 
+Result<std::vector<int32_t>> AdminCore::waiting_brokers(bool admit) {
+  using Step = wire::FoundRequest::Step;
+  constexpr int64_t kMeetMembersMs = 2000;
+  const auto known = metadata({});
+  if (!known.ok()) return known.error();
+  const auto ask = [&](const wire::BrokerAddress& broker, const wire::FoundRequest& request) {
+    const int64_t timeout_ms = request.document ? timeouts_.request_ms : kPatienceMs;
+    return body_of<wire::FoundAnswer>(port_.call(broker.client_address, request, timeout_ms),
+                                      broker.client_address);
+  };
+  std::vector<wire::BrokerAddress> waiting;
+  std::vector<int32_t> numbers;
+  for (const auto& broker : known->brokers) {
+    if (broker.alive) continue;
+    const auto found = ask(broker.address, {});
+    if (!found.ok() || found->state != wire::FoundingState::kBlank ||
+        found->address.broker != broker.address.broker)
+      continue;
+    waiting.push_back(broker.address);
+    numbers.push_back(number_of(broker.address.broker));
+  }
+  if (!admit || waiting.empty()) return numbers;
+  std::optional<wire::FoundingDocument> document;
+  for (const auto& broker : known->brokers) {
+    if (!broker.alive || document) continue;
+    if (const auto found = ask(broker.address, {}); found.ok()) document = found->document;
+  }
+  if (!document) return public_error(strandlog::Code::kUnreachable, "no member responds: retry");
+  for (const wire::BrokerAddress& broker : waiting) {
+    if (const auto joined = ask(broker, {Step::kJoin, document}); !joined.ok())
+      return joined.error();
+  }
+  port_.pause(kMeetMembersMs);
+  return numbers;
+}
+
 Result<bool> AdminCore::request_recovery(const RecoverySpec& spec) {
   const auto brokers = metadata({});
   if (auto allowed = brokers.ok() ? refuse_old_brokers(*brokers) : Result<void>(); !allowed.ok())
@@ -301,6 +337,7 @@ Result<bool> AdminCore::request_recovery(const RecoverySpec& spec) {
 // The survivors refuse further requests once their election has begun.
 Result<void> AdminCore::force_recovery(const RecoverySpec& spec) {
   constexpr int64_t kElectionPollMs = 200;
+  (void)waiting_brokers(true).ok();  // the recovery names a broker that has not joined
   Result<bool> requested = request_recovery(spec);
   if (!requested.ok()) return requested.error();
   const Time deadline = port_.now().plus_ms(timeouts_.request_ms);

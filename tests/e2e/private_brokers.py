@@ -158,6 +158,20 @@ def test_a_drill_is_as_closed_as_its_backup_and_cannot_read_production(tmp_path,
             k.run("dev", "down", "--dir", k.dir, code=None)
 
 
+def test_a_broker_on_the_volume_of_another_cluster_stops():
+    with c.Cluster(3) as production, Daemons(3) as staging:
+        for broker in (1, 2, 3):
+            staging.start(broker)
+        staging.initialize()
+        staging.stop(3)
+        production.dev("stop", 3)
+        shutil.rmtree(staging.data(3))
+        shutil.move(production.data(3), staging.data(3))
+        assert staging.start(3).wait(timeout=c.DEADLINE) == 6
+        assert "most of the broker's seeds belong to" in staging.log(3)
+        assert staging.server(3) not in str(production.json("broker", "list"))
+
+
 def test_open_metrics_need_a_known_host():
     with c.Cluster(1, {"http.metrics.open": "true"}, secure=True) as k:
         url = k.http(1).replace("https:", "http:") + "/metrics"

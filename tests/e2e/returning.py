@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import time
@@ -164,11 +165,12 @@ def test_another_clusters_disk_changes_nothing():
             k.dev("kill", 1)
             os.rename(k.data(1), k.path("own"))
             shutil.copytree(other.data(1), k.data(1))
-            k.dev("start", 1)
+            k.run("dev", "start", "1", "--dir", k.dir, code=None)
+            log = pathlib.Path(k.dir, "broker-1.log")
+            c.wait_for("it stops", lambda: "most of the broker's seeds belong to" in log.read_text())
             stream.flows()
             c.require(k.run("-s", k.server(2), "topic", "list", "-o", "names").stdout == b"t\n",
                       "it brought a topic with it")
-            k.tells(1, "peer-refused")
             k.dev("kill", 1)
             shutil.rmtree(k.data(1))
             os.rename(k.path("own"), k.data(1))

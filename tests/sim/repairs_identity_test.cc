@@ -59,6 +59,41 @@ TEST(Strangers, AtADeadBrokersAddressAreNotCaptured) {
   run.expect_always([&] { return stranger->shard().cluster().is_nil(); }, "it has joined");
 }
 
+TEST(Strangers, WithADeadBrokersIdAndAddressJoinOnlyTheirOwnSeeds) {
+  Unattended run({});
+  run.broker(3).kill();
+  const auto stranger = machine_like(run, 3, "broker3");
+  stranger->next_config().seeds = {"staging1:9001", "staging2:9001", "broker3:9001"};
+  ASSERT_TRUE(stranger->start());
+  run.expect_always([&] { return stranger->shard().cluster().is_nil(); }, "it has joined");
+}
+
+TEST(OtherSeeds, ThatAreAllLostWaitForAForcedRecovery) {
+  Unattended run({.brokers = 5});
+  run.create("t", 1, 5);
+  run.set_traffic(false);
+  run.wait_ms(2000);
+  for (size_t number = 1; number <= 5; ++number)
+    run.broker(number).next_config().seeds = {"broker1:9001", "broker2:9001", "broker3:9001"};
+  for (const size_t number : {1, 2, 3}) run.broker(number).wipe();
+  for (const size_t number : {1, 2, 3}) run.start(number);
+  run.expect_always([&] { return run.broker(1).shard().cluster().is_nil(); }, "it has joined");
+  const auto waiting = run.cluster.admin().waiting_brokers(false);
+  ASSERT_TRUE(waiting.ok());
+  EXPECT_EQ(*waiting, (std::vector<int32_t>{1, 2, 3}));
+  run.force_recovery();
+  run.expect_redundancy();
+}
+
+TEST(OtherSeeds, ThatAreDownStopNoMember) {
+  Unattended run({});
+  run.create("t", 1, 3);
+  run.broker(3).kill();
+  run.broker(3).move_to("moved", {"gone1:9001", "gone2:9001"});
+  run.start(3);
+  run.expect_redundancy();
+}
+
 TEST(Strangers, WithARemovedBrokersIdAndAddressAreNotEvenCalled) {
   Unattended run({.brokers = 4});
   const StoreId removed = run.broker(4).store_id();

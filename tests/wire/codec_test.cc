@@ -145,7 +145,7 @@ TEST(Codec, RefusesUnknownKindsAsUnsupported) {
   EXPECT_EQ(decode_answer(encode(answer)).error().code, Code::kUnsupported);
 
   FoundRequest found;
-  found.step = static_cast<FoundRequest::Step>(3);
+  found.step = static_cast<FoundRequest::Step>(4);
   Request request;
   request.body = found;
   EXPECT_EQ(decode_request(encode(request)).error().code, Code::kUnsupported);

@@ -480,6 +480,9 @@ class STRANDLOG_API Admin {
   Result<void> transfer_leader(const std::string& topic, int32_t partition, int32_t to);
   /// Partitions that nobody can lead, and what is left of them.
   Result<std::vector<StrandedPartition>> list_stranded();
+  /// The IDs of the brokers at whose addresses an empty broker runs that has not joined, because
+  /// its seeds are empty or down. With `admit`, they join, as they do in force_recovery().
+  Result<std::vector<int32_t>> waiting_brokers(bool admit = false);
   /// Starts a forced recovery, which the cluster finishes by itself; follow_recovery() watches it.
   /// It first recovers the catalog if that has lost its majority. kConflict if it may not do so.
   Result<void> force_recovery(const RecoverySpec& spec = {});

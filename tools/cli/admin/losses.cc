@@ -190,6 +190,21 @@ Result<Stranded> list_stranded(const Invocation& invocation, client::Admin& admi
   return all;
 }
 
+/// True if a broker still waits afterwards.
+bool name_waiting_brokers(const Invocation& invocation, client::Admin& admin, bool admit) {
+  const auto waiting = lift(admin.waiting_brokers(admit));
+  if (admit && !waiting.ok() && name_waiting_brokers(invocation, admin, false)) {
+    invocation.note("cannot take them in: " + waiting.error().text);
+    return true;
+  }
+  if (!waiting.ok() || waiting->empty()) return false;
+  invocation.note(admit ? "took in the empty brokers " + numbers_text(*waiting)
+                        : "the empty brokers " + numbers_text(*waiting) +
+                              " wait, because no seed of theirs is in the cluster. If they are "
+                              "meant for this one, `restore force --yes` takes them in");
+  return !admit;
+}
+
 Result<Exit> plan(Invocation& invocation) {
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
@@ -207,6 +222,7 @@ Result<Exit> plan(Invocation& invocation) {
       stranded_report(*stranded, last_records(client, admin, *stranded), archive, effects, rows);
   report.table += effects;
   invocation.print(report);
+  name_waiting_brokers(invocation, admin, false);
   return Exit::kDone;
 }
 
@@ -273,9 +289,10 @@ Result<Exit> force(Invocation& invocation) {
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
   TRY(check_partitions(invocation, admin));
+  const bool act = invocation.values.flag("yes");
+  const bool has_waiting = name_waiting_brokers(invocation, admin, act);
   const auto stranded = list_stranded(invocation, admin);
   if (!stranded.ok()) return explained(invocation, stranded.error());
-  const bool act = invocation.values.flag("yes");
   ArchivedRecords archive(admin, archive_use_of(invocation));
   std::string effects;
   PlanRows rows;
@@ -311,8 +328,9 @@ Result<Exit> force(Invocation& invocation) {
   if (!watch.overdue().empty())
     invocation.note("the recovery " + watch.overdue() +
                     "\n  the cluster keeps trying: see `strandlog health`");
-  if (!left.empty() || lacks_state || !watch.overdue().empty()) return Exit::kPartial;
-  if (act || stranded->empty()) return Exit::kDone;
+  if (!left.empty() || lacks_state || !watch.overdue().empty() || (act && has_waiting))
+    return Exit::kPartial;
+  if (act || (stranded->empty() && !has_waiting)) return Exit::kDone;
   invocation.note("dry run: nothing was discarded; add --yes to force recovery");
   return Exit::kUsage;
 }
