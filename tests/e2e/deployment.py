@@ -18,7 +18,7 @@ import cases
 import cluster as c
 import pytest
 import yaml
-from helm_release import CHART, CONTAINERFILE, DEPLOY, USER, Containers, Release, output, render
+from helm_release import CHART, CONTAINERFILE, DEPLOY, PLAINTEXT, USER, Containers, Release, output, render
 
 pytestmark = pytest.mark.standalone
 
@@ -30,9 +30,9 @@ def test_the_helm_chart_runs():
     options = (
         "replicas=6,rackLabel=zone,podMonitor.enabled=true,requireSeparateNodes=false,storage.className=fast"
     )
-    c.require("PodMonitor" in render(options), "no PodMonitor")
+    c.require("PodMonitor" in render(f"{options},security.openMetrics=true"), "no PodMonitor")
     with contextlib.ExitStack() as stack:
-        release = Release(stack, "replicas=3")
+        release = Release(stack, PLAINTEXT)
         budget = release.objects["PodDisruptionBudget"]
         c.require(budget["spec"]["maxUnavailable"] == 1, "the disruption budget")
         user = release.pod("StatefulSet")["securityContext"]["runAsUser"]
@@ -55,7 +55,7 @@ def test_the_helm_chart_invites_a_removed_volume_only_after_a_scale_down():
         return release.world.run("strandlog", "-s", release.address(0, "native"), *words)
 
     with contextlib.ExitStack() as stack:
-        release = Release(stack, "replicas=4")
+        release = Release(stack, f"{PLAINTEXT},replicas=4")
         release.install()
         strandlog("broker", "remove", "4", "--wait")
         release.run_job()  # of an upgrade that changes nothing
@@ -66,7 +66,7 @@ def test_the_helm_chart_invites_a_removed_volume_only_after_a_scale_down():
         c.wait_for("it stays removed", lambda: "removed from the cluster" in release.world.call(*status)[1])
         c.require(members() == ["1", "2", "3"], "an unchanged upgrade has invited it")
         for values in ("replicas=3", "replicas=4"):
-            release.objects = render(values)
+            release.objects = render(f"{PLAINTEXT},{values}")
             release.run_job()
         c.wait_for("the volume returns", lambda: members() == ["1", "2", "3", "4"])
         c.require(strandlog("events", release.address(3, "native")).count("set-aside") == 1, "not once")
@@ -303,7 +303,7 @@ def test_the_secure_helm_chart_runs():
 
 def test_the_helm_chart_serves_outside_clients_with_tls_secrets():
     values = "external.enabled=true,external.host=log-{id}.example.com"
-    c.require("all rights" in refusal(values), "an open cluster is exposed")
+    c.require("all rights" in refusal(f"{PLAINTEXT},{values}"), "an open cluster is exposed")
     values += ",security.secretName=keys,security.tlsSecretName=inside,external.tlsSecretName=outside"
     with contextlib.ExitStack() as stack:
         release = Release(stack, values + ",security.clientCaSecretName=inside")
@@ -332,7 +332,7 @@ def test_the_helm_chart_serves_outside_clients_with_tls_secrets():
 
 def test_upgrades_secure_the_helm_chart():
     with contextlib.ExitStack() as stack:
-        release = Release(stack, "replicas=3")
+        release = Release(stack, PLAINTEXT)
         release.install()
         release.world.require_round_trip(release.address(0, "native"), release.address(1, "kafka"))
         release.make_keys()
@@ -346,15 +346,73 @@ def test_upgrades_secure_the_helm_chart():
         )
 
 
+def test_the_helm_chart_is_secure_by_default_and_renders_the_same_each_time():
+    config = render("replicas=3")["ConfigMap"]["data"]["strandlogd.conf"]
+    c.require("security.dir" in config and "plaintext" not in config, config)
+    rendered = output("helm", "template", "log", CHART)
+    c.require(rendered == output("helm", "template", "log", CHART), "it has something random")
+    c.require(all(one["kind"] != "Secret" for one in yaml.safe_load_all(rendered) if one), "it has a key")
+
+
 def test_only_a_value_of_its_own_lets_the_helm_chart_drop_security():
     for values, consents in (("replicas=3", False), ("security.allowDowngrade=true", True)):
         c.require(("security.allow.downgrade = true" in str(render(values))) == consents, values)
 
 
-def test_the_compose_file_runs():
-    rendered = output("docker-compose", "-f", str(DEPLOY / "container/compose.yaml"), "config")
-    services = yaml.safe_load(rendered)["services"]
-    init = services.pop("init")
+class Compose:
+    """The volume `keys` is that of the host "client", which the brokers see through links."""
+
+    BROKERS = ("broker-1", "broker-2", "broker-3")
+    KEYS = "/var/lib/strandlog/secrets"
+
+    def __init__(self, stack):
+        self.world = Containers(stack, self.BROKERS)
+        self.processes = []
+        for host in (0, 1, 2, "client"):
+            (self.world.work / str(host)).mkdir()
+            (self.world.work / f"{host}/etc-keys").symlink_to(self.world.work / "client/volume")
+
+    def command_of(self, service):
+        words = [word.replace("$$", "$") for word in service["entrypoint"] + (service.get("command") or [])]
+        return [word.replace("/mnt/strandlog/*", f"{self.world.work}/[012]/volume") for word in words]
+
+    def up(self, security=""):
+        """What the service `keys` has said, if it has failed."""
+        for process in self.processes:
+            process.terminate()
+            process.wait(timeout=c.DEADLINE)
+        config = ("docker-compose", "-f", str(DEPLOY / "container/compose.yaml"), "config")
+        services = yaml.safe_load(output("env", f"SECURITY={security}", *config))["services"]
+        keys, init = services["keys"], services["init"]
+        code, _, errors = self.world.call(*self.command_of(keys), environment=keys["environment"])
+        if code != 0:
+            return errors
+        brokers = [services[name] for name in self.BROKERS]
+        self.processes = [
+            self.world.start(i, self.command_of(one), one["environment"]) for i, one in enumerate(brokers)
+        ]
+        print("   " + self.world.run(*self.command_of(init), environment=init["environment"]).strip())
+        return None
+
+    def require_secure(self):
+        world = self.world
+        kcat = ("kcat", "-F", f"{self.KEYS}/admin.kcat.conf", "-X", f"ssl.ca.location={self.KEYS}/ca.pem")
+        c.same(world.run(*kcat, "-b", "broker-1:9092", "-C", "-t", "t", "-e", "-q"), "hello\n")
+        for words in (
+            ("strandlog", "-s", "broker-1:7400", "cat", "t"),
+            ("kcat", "-b", "broker-1:9092", "-L"),
+        ):
+            c.require(world.call(*words)[0] != 0, f"{words} is served without a login")
+        served = [
+            path
+            for path in ("/health/live", "/metrics", "/api/v1/topics")
+            if world.probe("broker-2", 7402, path)
+        ]
+        c.same(served, ["/health/live"])
+
+
+def test_the_compose_file_is_secure_by_default():
+    output("docker-compose", "version")
     with contextlib.ExitStack() as stack:
         world = Containers(stack, list(services))
         for i, service in enumerate(services.values()):

@@ -113,8 +113,12 @@ class Containers:
         )
 
 
-def render(values, *options):
-    rendered = output("helm", "template", "log", CHART, "--namespace", "prod", "--set", values, *options)
+PLAINTEXT = "security.allowPlaintext=true"
+
+
+def render(values, *options, chart=CHART):
+    """Without the hooks. helm_upgrade.py runs those."""
+    rendered = output("helm", "template", "log", chart, "-n", "prod", "--no-hooks", "--set", values, *options)
     return {one["kind"]: one for one in yaml.safe_load_all(rendered) if one}
 
 
@@ -213,6 +217,7 @@ class Release:
         """Only the administrator reads the record."""
         c.require(self.as_admin("cat", "t") == "hello\n", "the record is gone")
         kcat = ("kcat", "-F", f"{self.KEYS}/admin.kcat.conf", "-b", f"{self.SERVICE}:{self.ports['kafka']}")
+        kcat += ("-X", f"ssl.ca.location={self.KEYS}/ca.pem")
         c.require(self.world.run(*kcat, "-C", "-t", "t", "-e", "-q") == "hello\n", "kcat read something else")
         code, out, _ = self.world.call("strandlog", "-s", self.address(0, "native"), "cat", "t")
         c.require(code != 0 and not out, "a client without a key was served")

@@ -14,7 +14,7 @@ import cases
 import cluster as c
 import pytest
 from control_plane import ADDRESS, ControlPlane
-from helm_release import CHART, Release
+from helm_release import CHART, PLAINTEXT, USER, Release
 
 pytestmark = pytest.mark.standalone
 
@@ -41,15 +41,22 @@ class Kubelet:
         self.plane.run("kubectl create -f -", document=binding)
         environment = {one["name"]: one.get("value") for one in container.get("env", [])}
         environment |= {"POD_NAME": name, "NODE_IP": self.world.net.address(host)}
-        if container["name"] in ("updater", "strategy"):
+        if container["name"] in ("updater", "strategy", "keys"):
             token = self.plane.run("kubectl create token", pod["spec"]["serviceAccountName"])
             (self.plane.folder / "token").write_text(token)
             environment |= ADDRESS | {"ACCOUNT_DIR": str(self.plane.folder)}
             shutil.rmtree(self.world.work / "client/run", ignore_errors=True)
+        mounts = {one["name"]: one["mountPath"] for one in container.get("volumeMounts", [])}
+        for volume in pod["spec"].get("volumes", []):
+            if (secret := volume.get("secret")) and "items" not in secret:
+                files = self.plane.get(f"secret {secret['secretName']}")["data"]
+                self.world.mount_secret(host, mounts[volume["name"]], files, secret["defaultMode"])
         if host in self.wiped:
             self.wiped.remove(host)
             shutil.rmtree(self.world.work / f"{host}/volume")
-        config = self.plane.get("configmap log-strandlog")["data"]["strandlogd.conf"]
+        config = (
+            "" if host == "client" else self.plane.get("configmap log-strandlog")["data"]["strandlogd.conf"]
+        )
         errors = None if host == "client" else subprocess.DEVNULL
         command = container["command"] + container["args"]
         self.processes[name] = self.world.start(host, command, environment, config, stderr=errors)
@@ -110,6 +117,8 @@ class Kubelet:
                 self.report(name, container, host)
             elif pod["status"]["phase"] == "Pending" and self.processes[name].poll() == 0:
                 self.set_status(name, {"phase": "Succeeded"})
+            elif pod["spec"]["restartPolicy"] == "Never" and self.processes[name].poll():
+                self.set_status(name, {"phase": "Failed"})
         time.sleep(1)
 
     def run_until(self, what, condition):
@@ -119,6 +128,58 @@ class Kubelet:
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             self.sync()
+
+
+def run_helm(kubelet, command, *more):
+    with concurrent.futures.ThreadPoolExecutor() as background:
+        helm = background.submit(kubelet.plane.call, f"helm {command}", *more)
+        kubelet.run_until("helm returns", helm.done)
+        return helm.result()
+
+
+def test_a_new_release_makes_its_keys_once_and_admits_nobody_without_them():
+    with contextlib.ExitStack() as stack:
+        release = Release(stack, "replicas=3")
+        plane = ControlPlane(release.world)
+        kubelet = Kubelet(release, plane)
+        installed = run_helm(kubelet, "install log", CHART)
+        c.require(installed.returncode == 0, installed.stderr)
+        kubelet.run_until("the release is ready", lambda: kubelet.is_updated)
+
+        (download,) = (line for line in installed.stdout.splitlines() if "jsonpath" in line)
+        folder = release.world.work / "client/volume"
+        plane.run("sh -c", f"cd {folder} && {download} && chown -R {USER} secrets")
+        release.as_admin("produce", "t", "--create", text="hello\n")
+        release.require_secure()
+
+        keys = plane.get("secret log-strandlog-keys")["data"]
+        c.same(run_helm(kubelet, "upgrade log", CHART, "--set", "external.port=9095").returncode, 0)
+        c.same(plane.get("secret log-strandlog-keys")["data"], keys)
+
+
+def test_a_plaintext_release_of_0_5_0_is_upgraded_only_with_consent(tmp_path, capfd):
+    old = subprocess.run(
+        ["git", "-C", c.ROOT, "archive", "2711fe19", "deploy/helm"], capture_output=True, check=True
+    )
+    subprocess.run(["tar", "-xC", tmp_path], input=old.stdout, check=True)
+    with contextlib.ExitStack() as stack:
+        release = Release(stack, PLAINTEXT)
+        kubelet = Kubelet(release, ControlPlane(release.world))
+        c.same(run_helm(kubelet, "install log", f"{tmp_path}/deploy/helm/strandlog").returncode, 0)
+        kubelet.run_until("the release is ready", lambda: kubelet.is_updated)
+        release.world.require_round_trip(release.address(0, "native"), release.address(1, "kafka"))
+
+        c.require(run_helm(kubelet, "upgrade log --reuse-values", CHART).returncode != 0, "no consent")
+        said = capfd.readouterr().err
+        c.require("security.allowPlaintext=true" in said and "security.mode=prepare" in said, said)
+        key = "--from-literal=broker-3.broker.key=x"
+        kubelet.plane.run("kubectl create secret generic log-strandlog-keys", key)
+        c.require(run_helm(kubelet, "upgrade log --reuse-values", CHART).returncode != 0, "no steps")
+        c.same(kubelet.stopped, [])
+        c.same(run_helm(kubelet, "upgrade log --reuse-values --set", PLAINTEXT, CHART).returncode, 0)
+        kubelet.run_for(5)
+        kubelet.run_until("the upgrade ends", lambda: kubelet.is_updated)
+        c.same(release.world.run("strandlog", "-s", release.address(0, "native"), "cat", "t"), "hello\n")
 
 
 def test_an_upgrade_stops_no_broker_while_another_is_down_or_rebuilding():
@@ -131,7 +192,7 @@ def test_an_upgrade_stops_no_broker_while_another_is_down_or_rebuilding():
 
         def upgrade(values):
             kubelet.stopped.clear()
-            values += ",settings.restore.max.bytes.per.second=1MiB"
+            values += f",{PLAINTEXT},settings.restore.max.bytes.per.second=1MiB"
             helm = background.submit(plane.run, "helm upgrade --install log", CHART, "--set", values)
             kubelet.run_until("helm returns", helm.done)
             helm.result()

@@ -21,11 +21,13 @@ updater:
 # Encryption, logins and ACLs; see docs/DEPLOYMENT.md.
 security:
   # The NAME that you gave to deploy/helm/make-secrets. The brokers mount the Secret NAME, and the
-  # bootstrap job mounts NAME-admin. Empty: plaintext, and every client has all rights.
+  # bootstrap job mounts NAME-admin. Empty: a job makes the keys of a new release.
   secretName: ""
+  # Without secretName: nothing is encrypted, and every pod has all rights.
+  allowPlaintext: false
   # To secure a running plaintext cluster, upgrade three times: prepare, switch, required.
   mode: required
-  # Brokers that were secure refuse to start without secretName, or with the mode prepare. True lets
+  # Brokers that were secure refuse to start with allowPlaintext, or with the mode prepare. True lets
   # them start, and gives every client all rights. Set it back to false afterwards.
   allowDowngrade: false
   # True serves /metrics without a login and without TLS. It shows the names of topics and groups.

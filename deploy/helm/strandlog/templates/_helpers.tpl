@@ -11,6 +11,15 @@
 {{ include "strandlog.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
+{{/* For the keys that the chart makes. localhost is for `kubectl port-forward`. */}}
+{{- define "strandlog.certificateNames" -}}
+{{- $name := include "strandlog.name" . -}}
+*.{{ include "strandlog.domain" . }},{{ include "strandlog.serviceHost" . }},{{ $name }},{{ $name }}.{{ .Release.Namespace }},localhost
+{{- with and (.Values.external).enabled (.Values.external).host -}}
+{{- range $i := until (int (max 16 (int $.Values.replicas))) }},{{ replace "{id}" (toString (add1 $i)) $.Values.external.host }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "strandlog.image" -}}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end -}}
@@ -22,6 +31,19 @@
 {{/* `helm upgrade --reuse-values` from an older chart leaves the value out. */}}
 {{- define "strandlog.hasUpdater" -}}
 {{ if ne (toString (.Values.updater).enabled) "false" }}true{{ end }}
+{{- end -}}
+
+{{/* The Secret with the brokers' keys. Empty: the user has consented to plaintext. */}}
+{{- define "strandlog.secretName" -}}
+{{- if .Values.security.secretName -}}
+{{ .Values.security.secretName }}
+{{- else if not .Values.security.allowPlaintext -}}
+{{ include "strandlog.name" . }}-keys
+{{- end -}}
+{{- end -}}
+
+{{- define "strandlog.makesKeys" -}}
+{{ if not (or .Values.security.secretName .Values.security.allowPlaintext) }}true{{ end }}
 {{- end -}}
 
 {{/* Of the brokers. Empty: the namespace's default. */}}
@@ -114,14 +136,16 @@ Copies the settings of .from to .to, with dotted names. Nested ones come last, b
 {{- if not (has $security.mode (list "prepare" "switch" "required")) -}}
 {{- fail "security.mode must be prepare, switch or required" -}}
 {{- end -}}
-{{- if $security.secretName -}}
+{{- $secretName := include "strandlog.secretName" . -}}
+{{- if and (ne $security.mode "required") (not $security.secretName) -}}
+{{- fail "security.mode needs security.secretName" -}}
+{{- end -}}
+{{- if $secretName -}}
 {{- $_ := set $fixed "security.dir" "/run/strandlog" -}}
 {{- $_ = set $fixed "security.mode" $security.mode -}}
 {{- $_ = set $fixed "http.metrics.open" (toString $security.openMetrics) -}}
-{{- else if ne $security.mode "required" -}}
-{{- fail "security.mode needs security.secretName" -}}
 {{- end -}}
-{{- if or (not $security.secretName) (ne $security.mode "required") -}}
+{{- if or (not $secretName) (ne $security.mode "required") -}}
 {{- $_ := set $fixed "security.allow.plaintext" "true" -}}
 {{- end -}}
 {{- if $security.allowDowngrade -}}
@@ -131,8 +155,8 @@ Copies the settings of .from to .to, with dotted names. Nested ones come last, b
 {{- $_ := set $fixed "listen.kafka" "INTERNAL://0.0.0.0:9092,EXTERNAL://0.0.0.0:9094" -}}
 {{- end -}}
 {{- $certificates := include "strandlog.certificateSecrets" . | fromYaml -}}
-{{- if and $certificates (not $security.secretName) -}}
-{{- fail "tlsSecretName and clientCaSecretName need security.secretName, which has the brokers' keys" -}}
+{{- if and $certificates (not $secretName) -}}
+{{- fail "tlsSecretName and clientCaSecretName cannot be used with security.allowPlaintext" -}}
 {{- end -}}
 {{- if $certificates.tls -}}
 {{- $_ := set $fixed "ssl.certificate.location" "/etc/strandlog-tls/tls.crt" -}}

@@ -44,7 +44,7 @@ spec:
           env:
             # Invites a removed broker's volume back after a scale-down. Not a flag: an older image would refuse it.
             - {name: STRANDLOG_BROKER_COUNT, value: {{ max 1 (int .Values.replicas) | quote }}}
-          {{- if .Values.security.secretName }}
+          {{- if include "strandlog.secretName" . }}
             - {name: STRANDLOG_KEY_FILE, value: /etc/strandlog-keys/admin.key}
             {{- if ne .Values.security.mode "required" }}
             - {name: STRANDLOG_ALLOW_PLAINTEXT, value: "true"}
@@ -54,6 +54,6 @@ spec:
       volumes:
         - name: keys
           secret:
-            secretName: {{ printf "%s-admin" .Values.security.secretName | quote }}
+            secretName: {{ printf "%s-admin" (include "strandlog.secretName" .) | quote }}
             defaultMode: 0440
           {{- end }}

@@ -3,14 +3,14 @@
 {{- if and $external.sourceRanges (eq $external.type "NodePort") }}
 {{- fail "external.sourceRanges cannot restrict a NodePort" }}
 {{- end }}
-{{- if not (or $external.allowPlaintext (and .Values.security.secretName (ne .Values.security.mode "prepare"))) }}
-{{- fail "external.enabled would give every client all rights: set security.secretName and security.mode=required, or external.allowPlaintext=true" }}
+{{- if not (or $external.allowPlaintext (and (include "strandlog.secretName" .) (ne .Values.security.mode "prepare"))) }}
+{{- fail "external.enabled would give every client all rights: use security with security.mode=required, or external.allowPlaintext=true" }}
 {{- end }}
 {{- if and (eq $external.type "LoadBalancer") (not (contains "{id}" $external.host)) }}
 {{- fail "each broker has its own load balancer: set external.host to a name such as log-{id}.example.com" }}
 {{- end }}
-{{- if and .Values.security.secretName (not $external.host) }}
-{{- fail "set external.host to a name that the certificate covers" }}
+{{- if and (include "strandlog.secretName" .) (not $external.host) }}
+{{- fail "set external.host to a name that the certificate covers; a plaintext release needs security.allowPlaintext=true" }}
 {{- end }}
 {{- range $i := until (int .Values.replicas) }}
 ---

@@ -13,8 +13,8 @@ spec:
       {{- include "strandlog.brokerLabels" . | nindent 6 }}
   podMetricsEndpoints:
     - port: http
-      {{- if and .Values.security.secretName (not .Values.security.openMetrics) }}
-      {{- $login := required "set podMonitor.loginSecretName, or security.openMetrics=true" .Values.podMonitor.loginSecretName }}
+      {{- if and (include "strandlog.secretName" .) (not .Values.security.openMetrics) }}
+      {{- $login := required "set podMonitor.loginSecretName, or security.openMetrics=true; a plaintext release needs security.allowPlaintext=true" .Values.podMonitor.loginSecretName }}
       scheme: https
       tlsConfig:
         # Prometheus connects to the pod's IP address, which is in no certificate.
@@ -23,7 +23,7 @@ spec:
           {{- if .Values.security.tlsSecretName }}
           secret: {name: {{ .Values.security.tlsSecretName | quote }}, key: ca.crt}
           {{- else }}
-          secret: {name: {{ .Values.security.secretName | quote }}, key: ca.pem}
+          secret: {name: {{ include "strandlog.secretName" . | quote }}, key: ca.pem}
           {{- end }}
       basicAuth:
         username: {name: {{ $login | quote }}, key: username}

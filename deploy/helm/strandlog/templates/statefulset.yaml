@@ -74,7 +74,7 @@ spec:
               port={{ if eq $external.type "NodePort" }}$(({{ $external.firstNodePort }} + id - 1)){{ else }}{{ $external.port }}{{ end }}
               kafka="INTERNAL://$kafka,EXTERNAL://$outside:$port"
               {{- end }}
-              {{- if .Values.security.secretName }}
+              {{- if include "strandlog.secretName" . }}
               # Links, unlike copies or a subPath mount, follow the updates of the Secret.
               for file in broker.key tls.pem tls.key ca.pem; do
                 ln -sf "/etc/strandlog-keys/broker-$id.$file" "/run/strandlog/$file"
@@ -134,7 +134,7 @@ spec:
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-            {{- if .Values.security.secretName }}
+            {{- if include "strandlog.secretName" . }}
             - {name: keys, mountPath: /etc/strandlog-keys, readOnly: true}
             - {name: own-keys, mountPath: /run/strandlog}
             {{- end }}
@@ -158,7 +158,7 @@ spec:
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-        {{- with .Values.security.secretName }}
+        {{- with include "strandlog.secretName" . }}
         # It does not list the files, so that adding brokers does not restart the others.
         - name: keys
           secret:

@@ -49,9 +49,19 @@ spec:
             limits: {cpu: 500m, memory: 128Mi}
           volumeMounts:
             - {name: state, mountPath: /run/strandlog}
+          {{- if include "strandlog.makesKeys" . }}
+            - {name: ca, mountPath: /etc/strandlog-ca, readOnly: true}
+          {{- end }}
       volumes:
         - name: state
           emptyDir: {}
+        {{- if include "strandlog.makesKeys" . }}
+        # Without Helm's hooks, only this keeps it from restarting brokers whose keys were not made.
+        - name: ca
+          secret:
+            secretName: {{ include "strandlog.secretName" . | quote }}
+            items: [{key: ca.pem, path: ca.pem}]
+        {{- end }}
 ---
 apiVersion: v1
 kind: ServiceAccount
