@@ -10,7 +10,6 @@ import contextlib
 import json
 import os
 import pathlib
-import re
 import subprocess
 import tempfile
 
@@ -18,11 +17,9 @@ import cases
 import cluster as c
 import pytest
 import yaml
-from helm_release import CHART, CONTAINERFILE, DEPLOY, PLAINTEXT, USER, Containers, Release, output, render
+from helm_release import CHART, DEPLOY, PLAINTEXT, USER, Containers, Release, output, render
 
 pytestmark = pytest.mark.standalone
-
-ENTRYPOINT = json.loads(re.search(r"^ENTRYPOINT (.*)", CONTAINERFILE, re.MULTILINE)[1])
 
 
 def test_the_helm_chart_runs():
@@ -388,9 +385,7 @@ class Compose:
         if code != 0:
             return errors
         brokers = [services[name] for name in self.BROKERS]
-        self.processes = [
-            self.world.start(i, self.command_of(one), one["environment"]) for i, one in enumerate(brokers)
-        ]
+        self.processes = [self.world.start(i, self.command_of(one), one["environment"]) for i, one in enumerate(brokers)]
         print("   " + self.world.run(*self.command_of(init), environment=init["environment"]).strip())
         return None
 
@@ -398,30 +393,38 @@ class Compose:
         world = self.world
         kcat = ("kcat", "-F", f"{self.KEYS}/admin.kcat.conf", "-X", f"ssl.ca.location={self.KEYS}/ca.pem")
         c.same(world.run(*kcat, "-b", "broker-1:9092", "-C", "-t", "t", "-e", "-q"), "hello\n")
-        for words in (
-            ("strandlog", "-s", "broker-1:7400", "cat", "t"),
-            ("kcat", "-b", "broker-1:9092", "-L"),
-        ):
+        for words in (("strandlog", "-s", "broker-1:7400", "cat", "t"), ("kcat", "-b", "broker-1:9092", "-L")):
             c.require(world.call(*words)[0] != 0, f"{words} is served without a login")
-        served = [
-            path
-            for path in ("/health/live", "/metrics", "/api/v1/topics")
-            if world.probe("broker-2", 7402, path)
-        ]
+        served = [path for path in ("/health/live", "/metrics", "/api/v1/topics") if world.probe("broker-2", 7402, path)]
         c.same(served, ["/health/live"])
 
 
 def test_the_compose_file_is_secure_by_default():
     output("docker-compose", "version")
     with contextlib.ExitStack() as stack:
-        world = Containers(stack, list(services))
-        for i, service in enumerate(services.values()):
-            world.start(i, ENTRYPOINT, service["environment"])
-        print("   " + world.run(*init["entrypoint"], *init["command"]).strip())
+        compose = Compose(stack)
+        c.same(compose.up(), None)
+        admin = ("strandlog", "-s", "broker-1:7400", "--key-file", f"{Compose.KEYS}/admin.key")
+        compose.world.run(*admin, "produce", "t", "--create", text="hello\n")
+        c.same(compose.up(), None)
+        compose.require_secure()
+
+
+def test_the_compose_file_runs_in_plaintext_with_consent_and_can_be_secured():
+    output("docker-compose", "version")
+    with contextlib.ExitStack() as stack:
+        compose = Compose(stack)
+        world = compose.world
+        c.same(compose.up("plaintext"), None)
         world.require_round_trip("broker-1:7400", "broker-1:9092")
         for_host = world.run("kcat", "-b", "broker-1:19092", "-L")
         c.require(all(f"at 127.0.0.1:{n}9092" in for_host for n in (1, 2, 3)), for_host)
         c.require(world.probe("broker-2", 7402, "/api/v1/topics/t"), "the API does not respond")
+        said = compose.up()
+        c.require("SECURITY=plaintext" in said and "SECURITY=prepare" in said, said)
+        for mode in ("prepare", "switch", "required"):
+            c.same(compose.up(mode), None)
+        compose.require_secure()
 
 
 def test_the_systemd_unit_is_valid():

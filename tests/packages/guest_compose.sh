@@ -5,6 +5,7 @@
 
 readonly kafka=127.0.0.1:19092
 export COMPOSE_FILE=/test/source/deploy/container/compose.yaml
+export SECURITY=plaintext  # until the last step
 
 show_logs() { docker compose logs --tail 25 || journalctl -u docker -n 40 --no-pager; }
 is_healthy() { docker exec strandlog-broker-1-1 strandlog -s broker-1:7400 health; }
@@ -46,3 +47,14 @@ step "new containers keep the records"
 docker compose down
 start
 has_numbers $kafka 3000
+
+step "without consent, the volumes are refused, and new ones are secure"
+docker compose down
+unset SECURITY
+if docker compose up -d; then exit 1; fi
+docker compose down --volumes
+docker compose up -d
+[[ $(docker wait strandlog-init-1) == 0 ]]
+docker compose cp keys:/var/lib/strandlog/secrets .
+kcat -F secrets/admin.kcat.conf -X ssl.ca.location=secrets/ca.pem -b $kafka -L
+if kcat -b $kafka -L -m 2; then exit 1; fi
