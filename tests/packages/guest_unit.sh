@@ -68,7 +68,7 @@ has_numbers $kafka 1000
 
 step "keys in /etc/strandlog/security"
 strandlog security init secrets 127.0.0.1
-install -g strandlog -m 0640 secrets/broker-1/* /etc/strandlog/security/
+install -o strandlog -m 0400 secrets/broker-1/* /etc/strandlog/security/
 echo 'security.dir = /etc/strandlog/security' >>$config
 systemctl restart strandlog
 KCAT_CONFIG=secrets/admin.kcat.conf eventually has_numbers $kafka 1000
