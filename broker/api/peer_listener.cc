@@ -28,6 +28,16 @@ const char* explain_refusal(Refusal refusal) {
   return "the handshake failed: it is stopping, or has another cluster key";
 }
 
+// A restarted broker does not know what it has led. Without a successor, nobody else would say it.
+void end_leaderships(PartitionLocator& locator, BrokerId broker) {
+  std::vector<wire::LeaderNotice> ended;
+  for (const auto& [group, notice] : locator.leaders().all()) {
+    if (notice.broker == broker && notice.leader != Uid{})
+      ended.push_back({group, notice.term, {}, broker});
+  }
+  for (const wire::LeaderNotice& notice : ended) locator.hear_of_leader(notice);
+}
+
 }  // namespace
 
 PeerListener::PeerListener(const ShardContext& context, Authenticator& authenticator,
@@ -81,7 +91,10 @@ void PeerListener::on_event(const NetEvent& event) {
     return;
   }
   if (!authenticator_.is_from_broker(event, message->from)) return;
+  const bool is_another_process = peers_.is_another_boot(*message);
   const PeerGate::Sender sender = gate_.admit(event.link, *message);
+  if (is_another_process && !peers_.is_another_boot(*message))
+    end_leaderships(locator_, message->from);
   if (sender == PeerGate::Sender::kRejected) return;
   control_.observe(*message);
   if (sender == PeerGate::Sender::kStranger) return learn_from_stranger(*message, *frames);
