@@ -80,7 +80,7 @@ void corrupt_all_copies(store::FakeDisk& disk, const std::string& segment, uint6
 
 Promises promises_of(SimBroker& broker) {
   store::FakeDisk image = broker.disk();
-  image.crash(0, {});
+  image.lose_unflushed();
   Dice dice(1);
   Promises promises{broker.store_id(), {}};
   const auto opened = store::Store::open(broker.config().store, image, dice, promises.store);
