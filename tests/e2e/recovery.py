@@ -416,7 +416,8 @@ def test_only_copy_is_wiped():
         c.wait_for("the plan says that no copy is left", lambda: b'"no_copy"' in k.on_cluster(
             "restore", "plan", "-o", "json", code=None).stdout)
         told = k.on_cluster("restore", "force", "--yes")
-        c.require(b"no replica is left" in told.stdout and b"recovered" in told.stdout, f"{told}")
+        c.require(b"every disk with a replica of t/0 is lost" in told.stderr and
+                  b"recovered" in told.stdout, f"{told}")
         k.on_cluster("cat", "t", code=7)
         c.wait_for("well again", lambda: k.on_cluster("health", code=None).returncode == 0)
 
