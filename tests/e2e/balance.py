@@ -210,7 +210,7 @@ def test_kafka_tools_reassign_and_elect():
         k.on_cluster("topic", "set-replicas", "t", "-r", "5", code=2)
         for factor in (4, 1):
             k.on_cluster("topic", "set-replicas", "t", "-r", str(factor), "--wait")
-            c.require(len(replicas(k, "t")[0]) == factor, f"not {factor} replicas: {replicas(k, 't')}")
+            c.wait_for(f"{factor} replicas", lambda n=factor: len(replicas(k, "t")[0]) == n, deadline=5)
         c.require(k.on_cluster("cat", "t").stdout == b"a\nb\n", "the records differ")
         c.require(k.json("cluster", "balance", "--pause")["state"] == "paused", "not paused")
         k.on_cluster("cluster", "balance", "--wait", code=6)

@@ -101,11 +101,16 @@ class Hostile:
         self.got = b""
         return self
 
+    def is_readable(self, seconds):
+        poll = select.poll()
+        poll.register(self.socket, select.POLLIN)
+        return bool(poll.poll(1000 * max(seconds, 0)))
+
     def read_until(self, condition, seconds=c.DEADLINE):
         until = time.monotonic() + seconds
         while not condition():
             left = max(0.0, until - time.monotonic())
-            if self.end or not select.select([self.socket], [], [], left)[0]:
+            if self.end or not self.is_readable(left):
                 return condition()
             try:
                 data = self.socket.recv(65536)
