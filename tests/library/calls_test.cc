@@ -127,6 +127,8 @@ struct Application {
         CALL(admin.recover_from_archive("t", 0)),
         CALL(admin.plan_recovery()),
         CALL(admin.follow_recovery()),
+        CALL(admin.discard_unknown_replicas("", true)),
+        CALL(admin.waiting_brokers()),
         CALL(admin.plan_restore({})),
         CALL(admin.create_user({.name = "u"})),
         CALL(admin.alter_user({.name = "u"})),
