@@ -385,7 +385,9 @@ class Compose:
         if code != 0:
             return errors
         brokers = [services[name] for name in self.BROKERS]
-        self.processes = [self.world.start(i, self.command_of(one), one["environment"]) for i, one in enumerate(brokers)]
+        self.processes = [
+            self.world.start(i, self.command_of(one), one["environment"]) for i, one in enumerate(brokers)
+        ]
         print("   " + self.world.run(*self.command_of(init), environment=init["environment"]).strip())
         return None
 
@@ -393,9 +395,16 @@ class Compose:
         world = self.world
         kcat = ("kcat", "-F", f"{self.KEYS}/admin.kcat.conf", "-X", f"ssl.ca.location={self.KEYS}/ca.pem")
         c.same(world.run(*kcat, "-b", "broker-1:9092", "-C", "-t", "t", "-e", "-q"), "hello\n")
-        for words in (("strandlog", "-s", "broker-1:7400", "cat", "t"), ("kcat", "-b", "broker-1:9092", "-L")):
+        for words in (
+            ("strandlog", "-s", "broker-1:7400", "cat", "t"),
+            ("kcat", "-b", "broker-1:9092", "-L"),
+        ):
             c.require(world.call(*words)[0] != 0, f"{words} is served without a login")
-        served = [path for path in ("/health/live", "/metrics", "/api/v1/topics") if world.probe("broker-2", 7402, path)]
+        served = [
+            path
+            for path in ("/health/live", "/metrics", "/api/v1/topics")
+            if world.probe("broker-2", 7402, path)
+        ]
         c.same(served, ["/health/live"])
 
 
