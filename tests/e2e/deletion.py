@@ -203,7 +203,7 @@ def test_an_embedded_broker_that_runs_five_minutes_a_day_expires_its_records():
         with subprocess.Popen(
             words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=k.env | clock
         ) as host:
-            yield ("-s", host.stdout.readline().decode().strip())
+            yield ("--timeout", "30s", "-s", host.stdout.readline().decode().strip())
         assert host.returncode == 0
 
     with Daemons() as k:
