@@ -139,7 +139,7 @@ void Catalog::take_voters(const wire::GroupMembers& command, CatalogPartition& p
   note_move(command.where, partition);
 }
 
-// The store that a newcomer was to come to is gone.
+// Cancels each move whose learner has lost its store.
 void Catalog::cancel_lost_moves() {
   for (const wire::TopicPartition& where : std::set<wire::TopicPartition>(moving_)) {
     CatalogPartition& partition = *find(where);
