@@ -72,11 +72,11 @@ class Controller {
   CatalogRecovery& recovery_;
   CatalogWriter writer_;
   ConfirmedReads confirmed_;
+  Balancer balancer_;
   PartitionPlanner planner_;
   TopicRequests topics_;
   OperatorRequests operations_;
   BrokerRegistry registry_;
-  Balancer balancer_;
   CopyAdmission room_;
   ReplicaSupervisor supervisor_;
   RepairSupervisor repairs_;

@@ -24,7 +24,8 @@ std::map<BrokerId, uint64_t> PartitionPlanner::fittest(std::map<BrokerId, uint64
                                                        size_t needed) const {
   std::erase_if(live, [&, spare = std::ssize(live) -
                                   static_cast<ptrdiff_t>(needed)](const auto& entry) mutable {
-    const bool is_unfit = health_.is_full(entry.first) || health_.disks().is_outlier(entry.first);
+    const bool is_unfit = health_.is_full(entry.first) || health_.disks().is_outlier(entry.first) ||
+                          survey_.absence_of(entry.first).is_unstable();
     return is_unfit && spare-- > 0;
   });
   return live;

@@ -8,6 +8,7 @@
 #include "broker/catalog/catalog.h"
 #include "broker/common/conditions.h"
 #include "broker/common/config.h"
+#include "broker/controller/load_survey.h"
 #include "broker/view/partition_locator.h"
 #include "broker/view/peer_health.h"
 
@@ -19,17 +20,18 @@ class PartitionPlanner {
  public:
   PartitionPlanner(const BrokerConfig& config, Random& random, const Catalog& catalog,
                    const PeerHealth& health, const PartitionLocator& locator,
-                   Conditions& conditions)
+                   const LoadSurvey& survey, Conditions& conditions)
       : config_(config),
         random_(random),
         catalog_(catalog),
         health_(health),
         locator_(locator),
+        survey_(survey),
         conditions_(conditions) {}
 
   /// The brokers that accept replicas, each with the number of replicas that it has.
   std::map<BrokerId, uint64_t> live_brokers() const;
-  /// `live` without the brokers whose disks are slow or full, if `needed` others remain.
+  /// `live` without the brokers that keep failing or have slow or full disks, if `needed` remain.
   std::map<BrokerId, uint64_t> fittest(std::map<BrokerId, uint64_t> live, size_t needed) const;
   /// How many of the `copies` that a user has asked for can exist at once. A drained or stalled
   /// broker gets its replica later. For an unreachable one, the user has to wait.
@@ -59,6 +61,7 @@ class PartitionPlanner {
   const Catalog& catalog_;
   const PeerHealth& health_;
   const PartitionLocator& locator_;
+  const LoadSurvey& survey_;
   Conditions& conditions_;
 };
 

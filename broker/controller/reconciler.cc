@@ -405,7 +405,8 @@ class Planner {
 
   BrokerId best_of(const std::vector<BrokerId>& free, const CatalogPartition& partition, Uid from) {
     return std::ranges::min(free, {}, [&](BrokerId broker) {
-      return std::tuple(in_rack(partition, broker, from), view_.is_slow(broker), load_[broker]);
+      return std::tuple(view_.is_unstable(broker), in_rack(partition, broker, from),
+                        view_.is_slow(broker), load_[broker]);
     });
   }
 

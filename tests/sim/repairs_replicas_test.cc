@@ -130,6 +130,8 @@ TEST(Absences, OfACrashLoopAddUp) {
   }
   run.expect(std::ranges::count(run.holders("t"), crashing) == 0, "a crash loop is not replaced");
   run.expect(run.health_says("add up to replace.after"), "health passes between the crashes");
+  run.create("new", 1, 3);
+  run.expect(std::ranges::count(run.holders("new"), crashing) == 0, "it gets a new partition");
   run.expect_no_loss();
   run.cluster.expect_healthy();
 }
