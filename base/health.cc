@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/broker_phase.h"
+#include "base/decimal.h"
 #include "base/mutant.h"
 #include "base/quantity_text.h"
 
@@ -204,11 +205,26 @@ std::vector<Condition> conditions_in(const HealthFacts::Status& status) {
 }
 
 void HealthFacts::Partitions::note_replicas(const std::string& topic, uint32_t partition,
-                                            size_t in_sync, size_t listed) {
-  const uint64_t spare = in_sync - std::min(in_sync, listed / 2 + 1);
+                                            size_t in_sync, size_t listed, size_t min_in_sync) {
+  const size_t needed = std::max(listed / 2 + 1, std::min(min_in_sync, listed));
+  const uint64_t spare = in_sync - std::min(in_sync, needed);
   if (survivable_failures && *survivable_failures <= spare) return;
   survivable_failures = spare;
   weakest = topic + "/" + std::to_string(partition);
+}
+
+size_t min_in_sync_of(const std::string& topic, const std::map<std::string, std::string>& settings,
+                      const std::vector<HealthFacts::Broker>& brokers) {
+  if (const auto own = settings.find("min.insync.replicas"); own != settings.end())
+    return parse_decimal<size_t>(own->second).value_or(0);
+  if (topic == "__catalog" || topic == "__groups") return 0;
+  size_t highest = 0;
+  for (const HealthFacts::Broker& broker : brokers) {
+    if (broker.status && broker.status->ok())
+      highest =
+          std::max<size_t>(highest, counter(**broker.status, "default_min_insync_replicas", 0));
+  }
+  return highest;
 }
 
 HealthVerdict judge_health(const HealthFacts& facts) {

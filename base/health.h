@@ -30,11 +30,12 @@ struct HealthFacts {
     uint64_t leaderless = 0;
     uint64_t under_replicated = 0;  ///< a replica is missing or not in sync
     uint64_t internal = 0;          ///< those of `total` that store the consumer groups
-    /// How many more brokers can fail before one of them has no majority; nothing without any.
+    /// How many more brokers can fail before one of them refuses records; nothing without any.
     std::optional<uint64_t> survivable_failures = {};
     std::string weakest = {};  ///< the first with that count, such as "orders/0"
 
-    void note_replicas(const std::string& topic, uint32_t partition, size_t in_sync, size_t listed);
+    void note_replicas(const std::string& topic, uint32_t partition, size_t in_sync, size_t listed,
+                       size_t min_in_sync = 0);
   };
 
   std::vector<Broker> brokers;
@@ -46,6 +47,10 @@ struct HealthFacts {
   std::vector<std::string> without_majority;
   int32_t broker_to_stop = 0;
 };
+
+/// The topic's own min.insync.replicas, or else the highest default of a broker that may lead it.
+size_t min_in_sync_of(const std::string& topic, const std::map<std::string, std::string>& settings,
+                      const std::vector<HealthFacts::Broker>& brokers);
 
 /// `listed` are the
 /// partition's replicas, without the target of a move, and `wanted` is its replication factor.

@@ -29,13 +29,14 @@ HealthFacts health_facts(ClusterReader& cluster, const Metadata& metadata) {
   facts.has_controller = metadata.catalog_leader != BrokerId{};
   for (const auto& topic : metadata.topics) {
     auto& counts = topic.name == broker::kCatalogName ? facts.catalog : facts.partitions;
+    const size_t min_in_sync = min_in_sync_of(topic.name, topic.settings, facts.brokers);
     for (const auto& partition : topic.partitions) {
       ++counts.total;
       counts.internal += topic.name == wire::kGroupsTopic ? 1 : 0;
       counts.leaderless += partition.leader == BrokerId{} ? 1 : 0;
       counts.under_replicated += is_under_replicated(metadata, partition) ? 1 : 0;
       counts.note_replicas(topic.name, partition.partition, in_sync_count(metadata, partition),
-                           partition.replicas.size());
+                           partition.replicas.size(), min_in_sync);
     }
   }
   return facts;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/decimal.h"
-
 namespace strandlog::client {
 namespace {
 
@@ -16,18 +14,12 @@ bool has_full_disk(const Statuses& statuses, int32_t broker) {
   return is_full != status->second->counters.end() && is_full->second > 0;
 }
 
-/// The topic's own value, or else the highest default of a broker that may lead it.
 size_t min_in_sync_of(const TopicDescription& topic, const Statuses& statuses) {
-  if (const auto own = topic.settings.find("min.insync.replicas"); own != topic.settings.end())
-    return parse_decimal<size_t>(own->second).value_or(0);
-  if (topic.name == "__catalog" || topic.name == "__groups") return 0;
-  size_t highest = 0;
+  std::vector<HealthFacts::Broker> brokers;
   for (const auto& [broker, status] : statuses) {
-    if (!status.ok()) continue;
-    const auto value = status->counters.find("default_min_insync_replicas");
-    if (value != status->counters.end()) highest = std::max<size_t>(highest, value->second);
+    if (status.ok()) brokers.emplace_back().status = HealthFacts::Status{{}, status->counters};
   }
-  return highest;
+  return strandlog::min_in_sync_of(topic.name, topic.settings, brokers);
 }
 
 }  // namespace
@@ -77,7 +69,8 @@ bool is_under_replicated(const PartitionDescription& partition) {
   return strandlog::is_under_replicated(in_service, all.size(), all.size() + partition.missing);
 }
 
-void PartitionCounts::add(const TopicDescription& topic) {
+void PartitionCounts::add(const TopicDescription& topic, const Statuses& statuses) {
+  const size_t min_in_sync = min_in_sync_of(topic, statuses);
   for (const auto& partition : topic.partitions) {
     ++total;
     if (topic.name == "__groups") ++internal;
@@ -85,7 +78,8 @@ void PartitionCounts::add(const TopicDescription& topic) {
     if (is_under_replicated(partition)) ++under_replicated;
     const auto& all = partition.replicas;
     note_replicas(topic.name, static_cast<uint32_t>(partition.partition),
-                  static_cast<size_t>(std::ranges::count_if(all, is_in_step)), all.size());
+                  static_cast<size_t>(std::ranges::count_if(all, is_in_step)), all.size(),
+                  min_in_sync);
   }
 }
 

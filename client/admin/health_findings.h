@@ -13,12 +13,12 @@ namespace strandlog::client {
 
 bool is_under_replicated(const PartitionDescription& partition);
 
-struct PartitionCounts : HealthFacts::Partitions {
-  void add(const TopicDescription& topic);
-};
-
 /// Of the living brokers, and of some silent ones, by number.
 using Statuses = std::map<int32_t, Result<BrokerStatus>>;
+
+struct PartitionCounts : HealthFacts::Partitions {
+  void add(const TopicDescription& topic, const Statuses& statuses = {});
+};
 
 /// Partitions that would have no majority if a broker stopped now.
 struct InDanger {

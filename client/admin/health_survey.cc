@@ -107,7 +107,8 @@ Result<HealthFindings> survey_health(HealthSource& source, std::optional<int32_t
     return findings;
   }
   for (const auto& topic : *topics)
-    (topic.name == "__catalog" ? findings.catalog : findings.partitions).add(topic);
+    (topic.name == "__catalog" ? findings.catalog : findings.partitions)
+        .add(topic, findings.statuses);
   if (if_stop) {
     auto in_danger = check_stop(source, findings, std::move(*topics), *if_stop);
     if (!in_danger.ok()) return in_danger.error();

@@ -121,6 +121,16 @@ client::TopicDescription topic_on(const std::vector<std::string>& states) {
   return topic;
 }
 
+TEST(Health, CountsAPartitionAsFailedBelowItsMinimumInSync) {
+  auto topic = topic_on({"in_sync", "in_sync", "in_sync"});
+  auto findings = well();
+  findings.partitions.add(topic);
+  EXPECT_EQ(judge(findings).document["survivable_failures"], 1);
+  topic.settings["min.insync.replicas"] = "3";
+  findings.partitions.add(topic);
+  EXPECT_EQ(judge(findings).document["survivable_failures"], 0);
+}
+
 TEST(Health, IsDegradedWhenTheCatalogsOwnGroupLacksAReplica) {
   auto findings = well();
   findings.catalog.add(topic_on({"in_sync", "in_sync", "lost"}));
