@@ -6,10 +6,22 @@
 #include "wire/codec.h"
 
 namespace strandlog::broker {
+namespace {
+
+bool is_survey(const wire::RequestBody& body) {
+  using enum wire::BackupStepRequest::Step;
+  const auto* request = std::get_if<wire::BackupStepRequest>(&body);
+  return request != nullptr && (request->step == kSurvey || request->step == kListReplicas ||
+                                request->step == kReadGroups);
+}
+
+}  // namespace
 
 void Forwarder::forward(BrokerId broker, const ReplyTo& to, wire::Request request,
                         const std::vector<Bytes>& frames) {
-  const std::optional<BrokerId> next = health_.links().route_to(broker);
+  std::optional<BrokerId> next = health_.links().route_to(broker);
+  const bool asks_stranger = !next && is_survey(request.body) && health_.stranger(broker);
+  if (asks_stranger) next = broker;
   const bool was_relayed = to.responder == this;
   if (!next || (was_relayed && next != broker))
     return to.fail(Code::kStale, name_of(broker) + " is unreachable");
@@ -23,7 +35,7 @@ void Forwarder::forward(BrokerId broker, const ReplyTo& to, wire::Request reques
   const Bytes frame = wire::encode(request);
   if (frame.size() > kMaxBytes)
     return to.fail(Code::kTooLarge, "a forwarded request can have at most 3 MiB");
-  waiting_[request.id] = {to, *next, turn_.now.plus_ms(request.deadline_ms)};
+  waiting_[request.id] = {to, *next, turn_.now.plus_ms(request.deadline_ms), asks_stranger};
   peers_.request(*next, std::string(frame.text()), next == broker ? BrokerId{} : broker);
 }
 
@@ -48,11 +60,15 @@ void Forwarder::on_message(const wire::PeerMessage& message) {
       to.fail(request.error().code, request.error().text);
     }
   }
+  take_response(message, false);
+}
+
+void Forwarder::take_response(const wire::PeerMessage& message, bool is_from_stranger) {
   if (message.response.empty()) return;
   auto answer = wire::decode_answer(view_of(message.response));
-  if (!answer.ok()) return;
-  const auto waiting = waiting_.extract(answer->id);
-  if (waiting.empty()) return;
+  const auto found = answer.ok() ? waiting_.find(answer->id) : waiting_.end();
+  if (found == waiting_.end() || (is_from_stranger && !found->second.asks_stranger)) return;
+  const auto waiting = waiting_.extract(found);
   if (answer->error) return waiting.mapped().to.fail(std::move(*answer->error));
   std::vector<Bytes> records;
   for (const std::string& frame : answer->forwarded_frames)
@@ -64,7 +80,9 @@ void Forwarder::expire() {
   std::erase_if(waiting_, [this](const auto& entry) {
     const Waiting& waiting = entry.second;
     const bool is_late = waiting.deadline <= turn_.now;
-    if (!is_late && health_.is_reachable(waiting.broker)) return false;
+    const bool is_heard = health_.is_reachable(waiting.broker) ||
+                          (waiting.asks_stranger && health_.stranger(waiting.broker));
+    if (!is_late && is_heard) return false;
     waiting.to.fail(
         is_late ? Code::kTimeout : Code::kStale,
         name_of(waiting.broker) + " did not respond: the request may or may not have been applied");

@@ -33,6 +33,8 @@ class Forwarder : private Responder {
                const std::vector<Bytes>& frames = {});
   /// A message that the PeerGate has admitted.
   void on_message(const wire::PeerMessage& message);
+  /// Takes only the response to a survey, from a broker that the applied catalog does not know.
+  void on_stranger(const wire::PeerMessage& message) { take_response(message, true); }
   void expire();
 
  private:
@@ -40,8 +42,10 @@ class Forwarder : private Responder {
     ReplyTo to;
     BrokerId broker;
     Time deadline;
+    bool asks_stranger = false;
   };
 
+  void take_response(const wire::PeerMessage& message, bool is_from_stranger);
   void respond(const ReplyTo& to, wire::AnswerBody body, std::vector<Bytes> records) override;
   void fail(const ReplyTo& to, wire::WireError error) override;
 

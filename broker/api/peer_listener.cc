@@ -181,10 +181,13 @@ void PeerListener::relay_notices(const wire::PeerMessage& message) {
 }
 
 // Its broker may have another disk since this catalog was last heard of. Only the catalog can tell,
-// and what it committed is true whoever passes it on; nothing else of a stranger's counts.
+// and what it committed is true whoever passes it on. Apart from that, a stranger is only asked
+// what it has for the plan of a recovery.
 void PeerListener::learn_from_stranger(const wire::PeerMessage& message,
                                        const std::vector<Bytes>& frames) {
   if (!catalog_.removed().contains(message.store)) control_.follower().ask_for_news(message.from);
+  if (!catalog_.is_barred(message.store)) health_.hear_stranger(message.from, message.store);
+  forwarder_.on_stranger(message);
   // One that was removed learns of it in this way.
   if (message.catalog_fetch) control_.on_fetch(message.from, *message.catalog_fetch);
   size_t used = 0;

@@ -93,14 +93,6 @@ Async<RecoveryPlanner::Plan> RecoveryPlanner::make_plan(bool uses_archive) {
   facts.takes_catalog = point && facts.logs[kCatalogPartition].is_lost &&
                         point->is_newer(catalog, has_log ? replica->stored : nullptr);
   Plan plan = plan_recovery(catalog, context_.config, context_.turn.wall_ms, facts);
-  // The log names such a broker, but this process has not applied that, and so cannot call it.
-  for (const auto& one : catalog.brokers()) {
-    if (!context_.catalog.brokers().contains(one.first))
-      plan.effects.push_back({effects::kUnused, "cluster", "",
-                              name_of(one.first) +
-                                  " has just joined, and cannot be asked yet: afterwards, "
-                                  "`strandlog restore discard` lists its unused replicas"});
-  }
   if (point) {
     plan.point = {point->name.number, point->name.time_ms};
     plan.archive = point->name.archive.id;

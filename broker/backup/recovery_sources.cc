@@ -129,7 +129,7 @@ Async<std::map<wire::TopicPartition, LogFacts>> survey_brokers(
   std::vector<BrokerId> brokers;
   TaskGroup<std::vector<wire::BackupItem>> asking(kBrokersAtOnce);
   for (const auto& one : catalog.brokers()) {
-    if (one.first != context.config.id && !context.health.is_reachable(one.first)) continue;
+    if (!context.health.can_survey(one.second.address)) continue;
     brokers.push_back(one.first);
     asking.add([&context, &items, id = one.first] { return survey_broker(context, id, items); });
   }

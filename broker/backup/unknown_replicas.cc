@@ -47,8 +47,7 @@ Async<std::vector<wire::StoredReplica>> find_unknown_replicas(BackupContext& con
                                                               bool is_last_state) {
   std::vector<BrokerId> brokers;
   for (const auto& one : catalog.brokers()) {
-    if (one.first == context.config.id || context.health.is_reachable(one.first))
-      brokers.push_back(one.first);
+    if (context.health.can_survey(one.second.address)) brokers.push_back(one.first);
   }
   std::vector<wire::StoredReplica> unknown;
   for (const BrokerId broker : brokers) {

@@ -8,6 +8,7 @@
 namespace strandlog::broker {
 namespace {
 constexpr int64_t kRetirementCheckMs = 1000;  // it can visit every partition
+constexpr int64_t kStrangerMs = 2000;
 
 // What a replica's own broker says of it; nullptr when it has not said anything.
 template <class Told>
@@ -74,6 +75,8 @@ const wire::SpaceReport* PeerHealth::space(BrokerId broker) const {
 
 void PeerHealth::watch_brokers(Time now) {
   watched_at_ = now;
+  std::erase_if(strangers_,
+                [now](const auto& one) { return now > one.second.second.plus_ms(kStrangerMs); });
   links_.update(now);
   read_backs_.update(now);
   std::set<BrokerId> reachable = {self_.address.broker};
@@ -91,6 +94,11 @@ void PeerHealth::watch_brokers(Time now) {
   for (const auto& [id, broker] : catalog_.brokers()) {
     if (!reachable.contains(id) && !catalog_.names(id)) retired_.insert(id);
   }
+}
+
+std::optional<StoreId> PeerHealth::stranger(BrokerId broker) const {
+  const auto found = strangers_.find(broker);
+  return found == strangers_.end() ? std::nullopt : std::optional(found->second.first);
 }
 
 TargetBroker PeerHealth::as_target(BrokerId broker) const {

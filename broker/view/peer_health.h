@@ -62,6 +62,16 @@ class PeerHealth {
   bool is_reachable(BrokerId broker) const {
     return broker == self_.address.broker || replicas_.alive(broker);
   }
+  /// The sender is of this cluster, but the applied catalog does not name its store.
+  void hear_stranger(BrokerId broker, const StoreId& store) {
+    strangers_[broker] = {store, watched_at_};
+  }
+  /// Its store, if it was heard within the last moments.
+  std::optional<StoreId> stranger(BrokerId broker) const;
+  /// A recovery can survey it. `address` may be from a catalog that is not applied yet.
+  bool can_survey(const wire::BrokerAddress& address) const {
+    return is_reachable(address.broker) || stranger(address.broker) == address.store;
+  }
   /// Nothing if the broker is unreachable.
   std::optional<wire::Software> running_software(BrokerId broker) const;
   /// What another broker has last reported to this process. Nothing from version 0.5.0.
@@ -136,6 +146,7 @@ class PeerHealth {
   uint64_t claims_version_ = 0;
   std::map<BrokerId, Time> reachable_at_;
   Time watched_at_;
+  std::map<BrokerId, std::pair<StoreId, Time>> strangers_;  ///< with the time of the last message
 };
 
 }  // namespace strandlog::broker

@@ -48,14 +48,8 @@ class DiskLossRun {
       if (!run_.broker(number).is_up()) run_.start(number);
     }
     run_.wait_ms(5000);
-    std::set<std::string> named = topics_with_unused_replicas();
+    const std::set<std::string> named = topics_with_unused_replicas();
     recover();
-    // The plan has named a broker that it could not ask, and has pointed to this list.
-    if (named.contains("")) {
-      const auto unknown = run_.cluster.admin().discard_unknown_replicas("", true);
-      for (size_t i = 0; unknown.ok() && i < unknown->size(); ++i)
-        named.insert(unknown->at(i).topic);
-    }
     size_t checked = 0;
     for (const auto& [where, records] : surviving) {
       if (!named.contains(where.topic)) expect_served(where, records);

@@ -30,11 +30,11 @@ class LateTopic {
     run.wait_ms(8000);
   }
 
-  bool plans(const std::string& effect, const std::string& name = "late") {
+  bool plans(const std::string& effect) {
     const auto plan = run.cluster.admin().plan_recovery(client::ArchiveUse::kRequired);
     EXPECT_TRUE(plan.ok()) << plan.error().text;
     return plan.ok() && std::ranges::any_of(plan->effects, [&](const auto& one) {
-             return one.effect == effect && one.name == name;
+             return one.effect == effect && one.name == "late";
            });
   }
 
@@ -54,8 +54,8 @@ TEST(RecoveryPlans, ComeFromTheTablesOfABrokerThatDoesNotVote) {
   EXPECT_FALSE(story.plans("unused"));
 }
 
-TEST(RecoveryPlans, NameABrokerThatTheSurvivorCannotAskYet) {
-  EXPECT_TRUE(LateTopic(kFloorFeatureLevel).plans("unused", ""));
+TEST(RecoveryPlans, AskABrokerThatOnlyTheSurvivorsLogKnows) {
+  EXPECT_TRUE(LateTopic(kFloorFeatureLevel).plans("unused"));
 }
 
 size_t live_replicas_of(Unattended& run, size_t number, const std::string& topic) {
