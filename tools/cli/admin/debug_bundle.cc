@@ -8,23 +8,18 @@
 #include "base/option_types.h"
 #include "base/version.h"
 #include "tools/cli/frame/command.h"
+#include "tools/cli/frame/profile.h"
 #include "tools/cli/frame/time_text.h"
 
 namespace strandlog::tools {
 namespace {
 
-/// Replaces the user and password of each URL.
 void hide_url_credentials(Json& value) {
   if (value.is_structured()) {
     for (Json& child : value) hide_url_credentials(child);
   }
   if (!value.is_string()) return;
-  auto& text = value.get_ref<std::string&>();
-  for (size_t at = text.find("://"); at != std::string::npos; at = text.find("://", at)) {
-    at += 3;
-    const size_t host = text.substr(at, text.find_first_of(" \"", at) - at).rfind('@');
-    if (host != std::string::npos) text.replace(at, host, "...");
-  }
+  value = without_url_credentials(value.get<std::string>());
 }
 
 /// Collects the JSON of other commands. None of them reads a record, a job, a user or a key.

@@ -143,9 +143,9 @@ Result<Exit> show_profile(Invocation& invocation) {
       invocation.note("with -s, the profile's cluster-id is checked only if you add --profile");
       continue;
     }
-    settings.push_back(
-        {{"name", option.name}, {"value", comma_separated(*value)}, {"origin", value->where}});
-    table.add({option.name, comma_separated(*value), value->where});
+    const std::string shown = without_url_credentials(comma_separated(*value));
+    settings.push_back({{"name", option.name}, {"value", shown}, {"origin", value->where}});
+    table.add({option.name, shown, value->where});
   }
   invocation.print({{{"profile", invocation.profile}, {"settings", std::move(settings)}},
                     table.text(),

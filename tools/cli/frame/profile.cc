@@ -43,6 +43,15 @@ Result<void> replace_file(const std::filesystem::path& path, const std::string& 
 
 }  // namespace
 
+std::string without_url_credentials(std::string text) {
+  for (size_t at = text.find("://"); at != std::string::npos; at = text.find("://", at)) {
+    at += 3;
+    const size_t host = text.substr(at, text.find_first_of(" \"", at) - at).rfind('@');
+    if (host != std::string::npos) text.replace(at, host, "...");
+  }
+  return text;
+}
+
 const OptionTable& registry_options() {
   static const OptionTable kOptions = {{.name = "schema-registry",
                                         .unit = "URL",

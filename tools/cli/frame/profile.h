@@ -16,6 +16,9 @@ constexpr const char* kDefaultProfile = "default";
 /// The options of --decode that a profile may set, beside the global ones.
 const OptionTable& registry_options();
 
+/// Replaces the user and password of each URL in the text.
+std::string without_url_credentials(std::string text);
+
 class Profiles {
  public:
   /// `default_path` is that of the default profile. Empty: the user has no home.
