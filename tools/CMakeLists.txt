@@ -41,6 +41,7 @@ strandlog_library(tools
     cli/dev/dev_cluster.cc
     cli/dev/dev_copies.cc
     cli/dev/dev_process.cc
+    cli/dev/dev_profile.cc
     cli/dev/dev_settings.cc
     cli/explain.cc
     cli/frame/ask.cc

@@ -82,7 +82,8 @@ def test_tutorial_works():
 
 @pytest.mark.xdist_group("default_ports")
 def test_tiering_and_a_drill_work():
-    tutorial.follow("docs/TIERED_STORAGE.md")
+    drill = "\nstrandlog dev up --dir drill"
+    tutorial.follow("docs/TIERED_STORAGE.md", {drill: "\nexport XDG_CONFIG_HOME=$PWD/drill-profile" + drill})
 
 
 def test_links_are_alive():

@@ -56,8 +56,11 @@ def run_script(k, script):
     return log.read_text()
 
 
-def follow(name):
+def follow(name, upgrade_steps=None):
+    """`upgrade_steps` has the changelog's replacements for the page of an earlier release."""
     page = pathlib.Path(c.MANUAL, name).read_text()
+    for old, new in (upgrade_steps or {}).items():
+        page = page.replace(old, new)
     steps = STEP.findall(page)
     c.require(any(expected for _, expected in steps), f"{name} shows no output")
     k = c.Cluster()  # only for its directory and environment: the page starts the brokers
