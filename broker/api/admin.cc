@@ -345,6 +345,11 @@ BrokerStage Admin::stage() const {
             "blank: waiting to join a cluster through its seeds; only for a new cluster, run "
             "`strandlog cluster init -s` with the client address of every broker"};
   }
+  if (broker_state_.awaits_seeds) {
+    return {kWaiting,
+            "waiting: this data directory is at a new address, and no seed has confirmed its "
+            "cluster; if this persists, start the other seeds, or correct data.dir or seeds"};
+  }
   if (!broker_state_.outcast.empty()) return {kFenced, broker_state_.outcast};
   if (!broker_state_.unsupported_entry.empty())
     return {kUnsupported, "unsupported: " + broker_state_.unsupported_entry};

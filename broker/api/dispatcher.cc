@@ -244,6 +244,8 @@ Result<void> Dispatcher::check_in_cluster() const {
   }
   if (broker_state_.awaits_seeds)
     return Error{Code::kStale, "this broker is waiting for its seeds: try another broker"};
+  if (turn_.now < broker_state_.waits_until)
+    return Error{Code::kStale, "another process has this broker's ID: try another broker"};
   if (!broker_state_.outcast.empty()) {
     return Error{Code::kStale, broker_state_.outcast + ": try another broker"};
   }

@@ -59,6 +59,8 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
   if (is_known.ok() && !*is_known) return Sender::kRejected;
   if (!is_known.ok()) {
     why = is_known.error().text;
+  } else if (is_replaced(message)) {
+    why = "a forced recovery has replaced this data directory of " + name_of(message.from);
   } else if (is_heard && !is_current_store(message)) {
     why =
         "broker " + std::to_string(message.from.value) +
@@ -89,6 +91,13 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
   return Sender::kMember;
 }
 
+// Two such stores can be a majority of what they remember, so they must learn it before they elect.
+bool PeerGate::is_replaced(const wire::PeerMessage& message) const {
+  const auto known = catalog_.brokers().find(message.from);
+  return catalog_.written_off().contains(message.store) && known != catalog_.brokers().end() &&
+         known->second.address.store != message.store;
+}
+
 // A blank broker shows its boot ID only to its seeds, so a caller that knows it is one of them. Any
 // other caller may want the former owner of this address. Without other seeds, its ID must do.
 bool PeerGate::is_meant_for_another(const wire::PeerMessage& message) const {
@@ -108,6 +117,7 @@ void PeerGate::on_response(LinkId link, const wire::PeerMessage& message) {
 }
 
 // A directory at a new address may be in the wrong place, so it first gives its seeds a moment.
+// If one of them names another cluster, it waits for the rest to decide.
 void PeerGate::watch_seeds() {
   constexpr int64_t kAwaitSeedsMs = 2000;
   const ClusterId& own = broker_state_.cluster;
@@ -124,9 +134,11 @@ void PeerGate::watch_seeds() {
   const auto known = catalog_.brokers().find(self_.address.broker);
   const bool has_moved = known == catalog_.brokers().end() ||
                          known->second.address.peer_address != self_.address.peer_address;
-  broker_state_.awaits_seeds =
-      !own.is_nil() && has_moved && doubts_seeds() && !seeds_.have_all_responded() &&
+  const bool may_yet_respond =
+      !seeds_.have_all_responded() &&
       turn_.now < asks_seeds_since_.value_or(turn_.now).plus_ms(kAwaitSeedsMs);
+  broker_state_.awaits_seeds =
+      !own.is_nil() && has_moved && doubts_seeds() && (may_yet_respond || seeds_.is_disputed(own));
 }
 
 bool PeerGate::expects(BrokerId broker) const {
@@ -157,6 +169,7 @@ void PeerGate::refuse(LinkId link, const wire::PeerMessage& message, const std::
   bool released = message.outcast && control_.can_spare(message.from, message.store, is_second);
   auto place = released ? Peers::Place::kReleased : Peers::Place::kKept;
   if (!message.outcast && is_second && !is_current_store(message)) place = Peers::Place::kTaken;
+  if (!message.outcast && is_replaced(message)) place = Peers::Place::kTaken;
   peers_.remind(link, message, broker_state_.cluster, place);
 }
 
@@ -187,7 +200,9 @@ bool PeerGate::is_doubled(const wire::PeerMessage& second) {
 // lives under does not claim it as soon as that one is silent: it may be starting again. What that
 // one says itself does not count: it may be the one that has lost its place.
 void PeerGate::on_refusal(const wire::PeerMessage& reminder) {
-  bool is_meant = reminder.taken && reminder.to_boot == self_.boot_id;
+  // A store that was written off may think the same of its own successor.
+  bool is_meant =
+      reminder.taken && reminder.to_boot == self_.boot_id && !catalog_.is_barred(reminder.store);
   if (is_meant && reminder.from != self_.address.broker) {
     broker_state_.waits_until = turn_.now.plus_ms(config_.replace_after_ms);
   }

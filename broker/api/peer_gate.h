@@ -81,6 +81,7 @@ class PeerGate {
 
   void on_refusal(const wire::PeerMessage& reminder);
   void compare_past(const wire::PeerMessage& message);
+  bool is_replaced(const wire::PeerMessage& message) const;
   bool is_meant_for_another(const wire::PeerMessage& message) const;
   void refuse(LinkId link, const wire::PeerMessage& message, const std::string& why);
   bool is_doubled(const wire::PeerMessage& second);

@@ -35,6 +35,12 @@ class SeedOpinions {
     return !own.is_nil() &&
            std::ranges::any_of(seeds_, [&](const auto& one) { return one.second.cluster == own; });
   }
+  /// One of them has named another cluster, and none has confirmed `own`.
+  bool is_disputed(const ClusterId& own) const {
+    return !is_confirmed(own) && std::ranges::any_of(seeds_, [](const auto& one) {
+      return !one.second.cluster.is_nil();
+    });
+  }
   /// The cluster to which most of them belong now, if none has confirmed `own`.
   std::optional<ClusterId> contradiction(const ClusterId& own, Time now) const {
     constexpr int64_t kOpinionLastsMs = 5000;

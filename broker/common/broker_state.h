@@ -16,7 +16,7 @@ struct BrokerState {
   ClusterId cluster;                                           ///< Founding
   /// PeerGate: why the data directory is stale. If not empty, the broker takes part in nothing.
   std::string outcast;
-  /// PeerGate: another process has this broker's ID. The broker does not claim the ID until then.
+  /// PeerGate: another process has this broker's ID. Until then, it neither claims it nor serves.
   Time waits_until;
   /// PeerGate: its seeds may yet contradict its cluster, so it neither registers nor serves.
   bool awaits_seeds = false;

@@ -4,6 +4,7 @@ import os
 import pathlib
 import shutil
 import subprocess
+import time
 
 import cases
 import cluster as c
@@ -158,6 +159,14 @@ def test_a_drill_is_as_closed_as_its_backup_and_cannot_read_production(tmp_path,
             k.run("dev", "down", "--dir", k.dir, code=None)
 
 
+def test_a_drill_leaves_the_profile_of_another_local_cluster(tmp_path):
+    url = f"file://{tmp_path}"
+    with c.Cluster(1, {"archive.url": url}) as k:
+        refused = k.run("dev", "up", "--dir", k.path("drill"), "--from-backup", url, code=6)
+        assert b"export XDG_CONFIG_HOME=" in refused.stderr
+        assert k.servers.encode() in k.run("profile", "show").stdout
+
+
 def test_a_broker_on_the_volume_of_another_cluster_stops():
     with c.Cluster(3) as production, Daemons(3) as staging:
         for broker in (1, 2, 3):
@@ -167,7 +176,12 @@ def test_a_broker_on_the_volume_of_another_cluster_stops():
         production.dev("stop", 3)
         shutil.rmtree(staging.data(3))
         shutil.move(production.data(3), staging.data(3))
-        assert staging.start(3).wait(timeout=c.DEADLINE) == 6
+        staging.stop(2)
+        misplaced = staging.start(3)
+        time.sleep(4)  # twice its wait for seeds that are merely silent
+        assert staging.run("-s", staging.server(3), "topic", "list", "--timeout=1s", code=None).returncode != 0
+        staging.start(2)
+        assert misplaced.wait(timeout=c.DEADLINE) == 6
         assert "most of the broker's seeds belong to" in staging.log(3)
         assert staging.server(3) not in str(production.json("broker", "list"))
 
@@ -187,3 +201,6 @@ def test_a_profile_with_a_password_is_private():
 
 if __name__ == "__main__":
     cases.main(__file__)
+        for shape in ("table", "json"):
+            shown = k.run("profile", "show", "p", "-o", shape).stdout
+            assert b"127.0.0.1:1" in shown and b"secret" not in shown

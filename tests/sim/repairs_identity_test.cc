@@ -46,6 +46,46 @@ TEST(Successors, AtNewAddressesAllowAForcedRecovery) {
   run.expect_redundancy();
 }
 
+TEST(Successors, KeepTheMachinesThatTheyReplacedFromServing) {
+  for (const bool are_successors_up : {true, false}) {
+    Unattended run({});
+    run.create("t", 2, 3);
+    run.set_traffic(false);
+    run.wait_ms(2000);
+    std::vector<std::unique_ptr<SimBroker>> old_machines;
+    for (const size_t number : {1, 2}) {
+      run.broker(number).kill();
+      SimBroker::Directory directory = run.broker(number).backup();
+      const std::string host = "broker" + std::to_string(number);
+      run.broker(number).move_to("new" + host, {"broker3:9001"});
+      old_machines.push_back(machine_like(run, number, host));
+      old_machines.back()->restore(std::move(directory));
+      run.broker(number).wipe();
+    }
+    for (const size_t number : {1, 2}) run.start(number);
+    run.force_recovery();
+    run.expect_redundancy();
+    for (const size_t number : {1, 2}) {
+      if (!are_successors_up) run.broker(number).kill();
+    }
+    run.wait_ms(3000);
+    for (const auto& machine : old_machines) ASSERT_TRUE(machine->start());
+    run.wait_ms(200);
+    const auto refuses = [&](const std::string& address) {
+      return run.cluster.port()
+          .call(address, wire::MetadataRequest{}, 1000)
+          .answer.error.has_value();
+    };
+    run.expect_always(
+        [&] {
+          return refuses(old_machines[0]->config().listen) &&
+                 refuses(old_machines[1]->config().listen);
+        },
+        "a replaced machine serves clients");
+    EXPECT_FALSE(refuses(run.broker(3).config().listen));
+  }
+}
+
 TEST(Strangers, AtADeadBrokersAddressAreNotCaptured) {
   Unattended run({});
   run.broker(3).kill();
