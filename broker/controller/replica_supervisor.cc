@@ -154,12 +154,12 @@ void ReplicaSupervisor::cancel_hopeless_moves() {
 
 // A broker says that it has room again a while after it does: until then the rest is left alone.
 void ReplicaSupervisor::make_room() {
-  std::set<Uid> newcomers;
+  std::set<Uid> learners;
   for (const wire::TopicPartition& where : catalog_.moving()) {
     const CatalogMove& move = *catalog_.partition(where)->move;
     if (move.cancelled) continue;
     for (const wire::CatalogReplica& to : move.learners()) {
-      newcomers.insert(to.uid);
+      learners.insert(to.uid);
       if (!room_.take_refusal(where, move.from, to)) continue;
       writer_.propose_once(
           "cancel " + std::to_string(to.uid.value),
@@ -167,7 +167,7 @@ void ReplicaSupervisor::make_room() {
     }
   }
   room_.expire();
-  refusals_.look(turn_.now, newcomers);
+  refusals_.look(turn_.now, learners);
   const int64_t news_ms = config_.retention_check_ms + kFullIsOldMs;
   for (const auto& retreat : plan_retreats(catalog_, view())) {
     BrokerId broker = catalog_.partition(retreat.where)->find(retreat.to)->broker;

@@ -32,7 +32,7 @@ void add_progress(const wire::DescribePartitionsAnswer::Item& item, const KnownM
   out.bytes_wanted = item.bytes;
   for (const auto& replica : item.replicas) {
     if (replica.broker == known.leader) out.entries_wanted = replica.match.value;
-    if (replica.uid != known.newcomer) continue;
+    if (replica.uid != known.learner) continue;
     out.entries = replica.match.value;
     out.bytes = replica.bytes;
   }
@@ -124,7 +124,7 @@ Result<std::vector<MoveDescription>> AdminCore::list_moves() {
   const std::vector<KnownMove> moves = moves_of(*answer);
   std::vector<std::pair<BrokerId, wire::TopicPartition>> led;
   for (const KnownMove& move : moves) {
-    if (move.newcomer != Uid{} && move.leader != BrokerId{})
+    if (move.learner != Uid{} && move.leader != BrokerId{})
       led.push_back({move.leader, move.where});
   }
   const auto items = ask_brokers(*answer, led);
@@ -134,7 +134,7 @@ Result<std::vector<MoveDescription>> AdminCore::list_moves() {
     auto told = std::find_if(items.begin(), items.end(), [&](const auto& item) {
       return item.where == move.where && !item.error;
     });
-    if (move.newcomer != Uid{} && told != items.end()) add_progress(*told, move, out.back());
+    if (move.learner != Uid{} && told != items.end()) add_progress(*told, move, out.back());
   }
   return out;
 }

@@ -211,6 +211,7 @@ Result<Initialization> initialize_if_needed(Port& port, AdminCore::Timeouts time
     auto answer = body_of<wire::FoundAnswer>(
         port.call(address, wire::FoundRequest{Step::kInspect, {}}, timeouts.connect_ms), address);
     if (!answer.ok()) {
+      if (answer.error().code == Code::kDenied) return answer.error();
       absent = answer.error();
       continue;
     }

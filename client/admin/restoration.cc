@@ -122,13 +122,13 @@ std::vector<KnownMove> moves_of(const wire::MetadataAnswer& metadata) {
         moves.push_back(std::move(waiting));
       }
       if (!move) continue;
-      known.newcomer = move->uid;
+      known.learner = move->uid;
       known.shown.under_way = true;
       known.shown.state = move_state(metadata, partition, *move);
       if (move->to != BrokerId{}) known.shown.to = static_cast<int32_t>(move->to.value);
       moves.push_back(known);
       if (move->second_uid == Uid{}) continue;
-      known.newcomer = move->second_uid;
+      known.learner = move->second_uid;
       known.shown.to = static_cast<int32_t>(move->second_to.value);
       known.shown.state = move_state(metadata, partition,
                                      {move->second_to, {}, {}, move->second_made, move->cancelled});

@@ -10,8 +10,8 @@ namespace strandlog::client {
 
 struct KnownMove {
   wire::TopicPartition where;
-  BrokerId leader;  ///< of the partition, who knows how far the newcomer is; 0: none known
-  Uid newcomer;     ///< 0: nobody comes, or not yet
+  BrokerId leader;  ///< of the partition, who knows how far the learner is; 0: none known
+  Uid learner;      ///< 0: nobody comes, or not yet
   MoveDescription shown;
 };
 

@@ -37,12 +37,21 @@ Result<Exit> discard_replicas(Invocation& invocation) {
     return Error{Code::kNotFound,
                  "no reachable broker has an unknown replica of topic \"" + topic + "\""};
   invocation.print(unknown_replicas_report(*replicas));
-  if (replicas->empty()) return Exit::kDone;
+  ASSIGN(const auto cluster, lift(client.admin().describe_cluster()));
+  bool is_complete = true;
+  for (const auto& broker : cluster.brokers) {
+    if (broker.alive || broker.is_retired) continue;
+    is_complete = false;
+    invocation.note("broker " + std::to_string(broker.broker) +
+                    " is unreachable, and was not asked: repeat the command when it is back");
+  }
+  const Exit finished = is_complete ? Exit::kDone : Exit::kPartial;
+  if (replicas->empty()) return finished;
   invocation.note(
       act ? "discarded: their brokers delete them within delete.grace"
           : "dry run: nothing was deleted. To export a replica, stop its broker and run "
             "`strandlog log cat DATA_DIR TOPIC --id ID`. Add --yes to delete them");
-  return act ? Exit::kDone : Exit::kUsage;
+  return act ? finished : Exit::kUsage;
 }
 
 }  // namespace
@@ -64,7 +73,8 @@ Command discard_command() {
       .exits =
           asking({{Exit::kDone, "done, also when there is no such replica"},
                   {Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing was deleted"},
-                  {Exit::kNotFound, "TOPIC has no unknown replica"}}),
+                  {Exit::kNotFound, "TOPIC has no unknown replica"},
+                  {Exit::kPartial, "a broker is unreachable, and may have further ones"}}),
       .handler = discard_replicas};
 }
 

@@ -25,7 +25,8 @@ std::string words_for(const client::MoveDescription& move) {
       {"newcomer_silent", "the learner's broker is unreachable"},
       {"queued", "queued"},
       {"broker_silent",
-       "its broker is unreachable: waiting until it returns or replace.after elapses"},
+       "its broker is unreachable: waiting until it returns, for replace.after, or for "
+       "replace.drained.after if it is drained"},
       {"disk_stalled",
        "its disk is stalling: it moves after replace.after if the other replicas are a majority"},
       {"no_broker", "no spare broker can hold a replacement"},
