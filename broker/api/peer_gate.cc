@@ -59,8 +59,6 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
   if (is_known.ok() && !*is_known) return Sender::kRejected;
   if (!is_known.ok()) {
     why = is_known.error().text;
-  } else if (is_replaced(message)) {
-    why = "a forced recovery has replaced this data directory of " + name_of(message.from);
   } else if (is_heard && !is_current_store(message)) {
     why =
         "broker " + std::to_string(message.from.value) +
@@ -81,6 +79,8 @@ PeerGate::Sender PeerGate::admit(LinkId link, const wire::PeerMessage& message) 
   if (same_cluster && !message.registration && !is_current_store(message) &&
       control_.lets_resume(message.from, message.store))
     peers_.remind(link, message, broker_state_.cluster, Peers::Place::kReleased);
+  if (same_cluster && is_replaced(message))
+    peers_.remind(link, message, broker_state_.cluster, Peers::Place::kTaken);
   introduce(message);
   if (verdict != Peers::Verdict::kConfirmed || !same_cluster) return Sender::kRejected;
   if (const auto* report = introduction(message)) {

@@ -76,12 +76,12 @@ TEST(Successors, KeepTheMachinesThatTheyReplacedFromServing) {
           .call(address, wire::MetadataRequest{}, 1000)
           .answer.error.has_value();
     };
-    run.expect_always(
-        [&] {
-          return refuses(old_machines[0]->config().listen) &&
-                 refuses(old_machines[1]->config().listen);
-        },
-        "a replaced machine serves clients");
+    // One that has quarantined its data has a new store.
+    const auto serves_old_data = [&](const auto& machine) {
+      return machine->is_up() && machine->set_aside() == 0 && !refuses(machine->config().listen);
+    };
+    run.expect_always([&] { return std::ranges::none_of(old_machines, serves_old_data); },
+                      "a replaced machine serves clients");
     EXPECT_FALSE(refuses(run.broker(3).config().listen));
   }
 }
