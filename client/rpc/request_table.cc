@@ -108,7 +108,8 @@ bool RequestTable::transmit(Time now, Link& link, uint64_t id, Outgoing outgoing
   // several partitions waits for the slowest of them.
   int64_t left_ms = (outgoing.deadline.us - now.us) * 9 / 10'000;
   request.deadline_ms = static_cast<uint32_t>(std::clamp<int64_t>(left_ms, 1, 3'600'000));
-  request.cluster = cluster_;
+  // An empty broker would refuse it, and this request is meant for such brokers.
+  if (!std::holds_alternative<wire::FoundRequest>(outgoing.body)) request.cluster = cluster_;
   request.client_id = client_id_;
   request.trace_id = id;
   request.minimum_catalog_index = outgoing.minimum_catalog_index;

@@ -186,6 +186,34 @@ def test_a_broker_on_the_volume_of_another_cluster_stops():
         assert staging.server(3) not in str(production.json("broker", "list"))
 
 
+def test_the_plan_names_the_brokers_whose_seeds_are_all_empty():
+    class ThreeSeeds(Daemons):
+        def arguments(self, *words):
+            return [*super().arguments(*words)[:-1], ",".join(map(self.peer, (1, 2, 3)))]
+
+    with ThreeSeeds(5) as k:
+        for broker in range(1, 6):
+            k.start(broker)
+        k.initialize()
+        k.on_cluster("topic", "create", "t", "-r", "5")
+        k.produce("t", b"kept\n")
+        c.wait_for("the survivors have it", lambda: k.has_whole_log("t", 4, 5))
+        for broker in (1, 2, 3):
+            k.stop(broker)
+        for broker in (1, 2, 3):
+            shutil.rmtree(k.data(broker))
+            k.start(broker)
+
+        def plan():
+            return k.on_cluster("restore", "plan", code=None)
+
+        c.wait_for("the catalog has no leader", lambda: b"__catalog/0" in plan().stdout)
+        c.wait_for("the plan names them", lambda: b"the empty brokers 1,2,3 wait" in plan().stderr)
+        k.on_cluster("restore", "force", "--yes")
+        k.wait_healthy()
+        assert k.on_cluster("cat", "t", code=None).stdout == b"kept\n"
+
+
 def test_open_metrics_need_a_known_host():
     with c.Cluster(1, {"http.metrics.open": "true"}, secure=True) as k:
         url = k.http(1).replace("https:", "http:") + "/metrics"
@@ -197,10 +225,10 @@ def test_a_profile_with_a_password_is_private():
     with c.Cluster(1) as k:
         k.run("profile", "create", "p", "-s", k.servers, "--schema-registry=http://me:secret@127.0.0.1:1")
         assert pathlib.Path(k.env["XDG_CONFIG_HOME"], "strandlog/profiles/p").stat().st_mode & 0o077 == 0
+        for shape in ("table", "json"):
+            shown = k.run("profile", "show", "p", "-o", shape).stdout
+            assert b"127.0.0.1:1" in shown and b"secret" not in shown
 
 
 if __name__ == "__main__":
     cases.main(__file__)
-        for shape in ("table", "json"):
-            shown = k.run("profile", "show", "p", "-o", shape).stdout
-            assert b"127.0.0.1:1" in shown and b"secret" not in shown
