@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "wire/committed_offset.h"
 #include "wire/detail/large_variant.h"
 #include "wire/snapshot_part.h"
 #include "wire/topic_partition.h"
@@ -44,19 +45,6 @@ struct OwnedPartition {
   uint64_t since = 0;    ///< the group's generation that gave it to this member
   uint64_t commits = 0;  ///< the highest number of its commits since
   bool operator==(const OwnedPartition&) const = default;
-};
-
-struct CommittedOffset {
-  /// As `leader_epoch`, from feature level 17: a link has copied the offset. Clients see -1.
-  static constexpr int32_t kCopied = -2;
-
-  TopicPartition where;
-  Offset offset;  ///< of the next record to read
-  std::string metadata = {};
-  int64_t time_ms = 0;  ///< by the log's own time
-  int32_t leader_epoch =
-      -1;  ///< from feature level 9: of the last record that a Kafka consumer read
-  bool operator==(const CommittedOffset&) const = default;
 };
 
 /// The offsets that a producer's last transaction has sent to a group.

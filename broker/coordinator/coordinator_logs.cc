@@ -115,7 +115,11 @@ GroupLog& CoordinatorLogs::open(const Replica& replica) {
   return *log;
 }
 
-Result<Index> CoordinatorLogs::propose(Replica& replica, const wire::groups::Command& command) {
+Result<Index> CoordinatorLogs::propose(Replica& replica, wire::groups::Command command) {
+  const GroupLog& log = open(replica);
+  UnappliedCommands& unapplied = partitions_.at(replica.spec.uid).unapplied;
+  unapplied.drop_through(log.applied());
+  const uint32_t offsets = unapplied.prepare(log.table(), command);
   ASSIGN(const Bytes body, wire::encode_packed(command));
   if (body.size() > wire::kMaxControlFrame) {
     return Error{Code::kTooLarge, "the consumer group command has " + std::to_string(body.size()) +
@@ -128,14 +132,14 @@ Result<Index> CoordinatorLogs::propose(Replica& replica, const wire::groups::Com
   // Consumers go on while producers are refused. Snapshots keep this log short meanwhile.
   TRY(context_.store.room_to_follow(body.size() + kEntryHeaderBytes));
   TRY(context_.replicas.room_for_more(replica));
-  ASSIGN(const EntryHeader header, append_entry(replica, command, body));
+  ASSIGN(const EntryHeader header, append_entry(replica, offsets, body));
+  unapplied.add(header.index, std::move(command), offsets);
   return header.index;
 }
 
-Result<EntryHeader> CoordinatorLogs::append_entry(Replica& leader,
-                                                  const wire::groups::Command& command,
+Result<EntryHeader> CoordinatorLogs::append_entry(Replica& leader, uint32_t offsets,
                                                   ByteView body) {
-  return context_.replicas.propose(leader, EntryKind::kGroups, offset_record_count(command), body,
+  return context_.replicas.propose(leader, EntryKind::kGroups, offsets, body,
                                    context_.turn.append_ms());
 }
 
@@ -167,7 +171,7 @@ LogShortener::Source CoordinatorLogs::snapshot_source(const GroupLog& log) {
   };
   source.propose = [this](Replica& leader, wire::SnapshotPart part) {
     const wire::groups::Command command = std::move(part);
-    return append_entry(leader, command, wire::encode(command));
+    return append_entry(leader, offset_record_count(command), wire::encode(command));
   };
   return source;
 }
@@ -175,7 +179,7 @@ LogShortener::Source CoordinatorLogs::snapshot_source(const GroupLog& log) {
 void CoordinatorLogs::shorten(Uid uid) {
   shortening_.reset();
   if (const auto found = partitions_.find(uid); found != partitions_.end()) {
-    auto& [log, appended, shortener] = found->second;
+    auto& [log, appended, shortener, unapplied] = found->second;
     log->advance();
     if (const auto leader = led(uid)) {
       if (!shortener) shortener.emplace(context_, snapshot_source(*log));
@@ -229,6 +233,7 @@ void CoordinatorLogs::lost_leadership(Uid uid) {
   const auto found = partitions_.find(uid);
   if (found == partitions_.end()) return;
   found->second.shortener.reset();
+  found->second.unapplied = {};
   for (Observer* observer : observers_) observer->on_lost_leadership(uid);
   for (const auto& [index, done] : std::exchange(found->second.appended, {})) done(false);
 }

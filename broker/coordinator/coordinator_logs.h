@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/coordinator/group_log.h"
+#include "broker/coordinator/unapplied_commands.h"
 #include "broker/view/log_shortener.h"
 #include "broker/view/shard_context.h"
 
@@ -77,7 +78,7 @@ class CoordinatorLogs {
   }
 
   /// Requires that `replica` leads. After an error, nothing was appended.
-  Result<Index> propose(Replica& replica, const wire::groups::Command& command);
+  Result<Index> propose(Replica& replica, wire::groups::Command command);
   /// Like propose(). `done` runs once, unless the result is an error: with true when the command is
   /// applied, or with false when the leadership ends first. It must not call this object.
   Result<void> append(const Led& led, const wire::groups::Command& command,
@@ -95,12 +96,12 @@ class CoordinatorLogs {
     std::unique_ptr<GroupLog> log;
     std::map<Index, std::function<void(bool)>> appended;
     std::optional<LogShortener> shortener;  ///< while this replica leads
+    UnappliedCommands unapplied;            ///< likewise
   };
 
   GroupLog& open(const Replica& replica);
   bool awaits_recovery(const Replica& replica) const;
-  Result<EntryHeader> append_entry(Replica& leader, const wire::groups::Command& command,
-                                   ByteView body);
+  Result<EntryHeader> append_entry(Replica& leader, uint32_t offsets, ByteView body);
   bool reserve_deferral(const std::string& name, size_t bytes);
   LogShortener::Source snapshot_source(const GroupLog& log);
   void shorten(Uid uid);

@@ -73,11 +73,6 @@ struct GroupTable::Apply {
       }
     }
   }
-  // Another coordinator may have taken what was sent after it.
-  static bool is_late(const groups::Commit& command, const ConsumerGroup::Owner& owner) {
-    return (command.generation != 0 && command.generation < owner.since) ||
-           command.number < owner.commits;
-  }
   void operator()(const groups::Commit& command) {
     if (!command.transactional_id.empty()) return add_pending(command);
     store_offsets(command, false);
@@ -86,12 +81,9 @@ struct GroupTable::Apply {
     ConsumerGroup& group = all[command.group];
     bool has_stored = false;
     for (const auto& item : command.items) {
-      auto owner = group.owners.find(item.where);
-      bool is_owner = owner != group.owners.end() && owner->second.member == command.member &&
-                      !is_late(command, owner->second);
-      if (is_owner) owner->second.commits = command.number;
-      bool may = command.member.empty() ? command.removes || !group.has_members() : is_owner;
-      may |= command.is_checked || is_mutant(Mutant::kEpochsUnchecked);
+      const bool may = group.accepts(command, item.where);
+      if (group.is_from_owner(command, item.where))
+        group.owners.at(item.where).commits = command.number;
       if (may)
         table.transactions_.supersede(command.group, item.where,
                                       were_pending ? item.time_ms : INT64_MAX);
@@ -168,6 +160,19 @@ struct GroupTable::Apply {
   void operator()(const groups::SnapshotPart&) {}
 };
 
+// Another coordinator may have taken what was sent after it.
+bool ConsumerGroup::is_from_owner(const groups::Commit& commit, const TopicPartition& where) const {
+  const auto owner = owners.find(where);
+  return owner != owners.end() && owner->second.member == commit.member &&
+         (commit.generation == 0 || commit.generation >= owner->second.since) &&
+         commit.number >= owner->second.commits;
+}
+
+bool ConsumerGroup::accepts(const groups::Commit& commit, const TopicPartition& where) const {
+  if (commit.is_checked || is_mutant(Mutant::kEpochsUnchecked)) return true;
+  return commit.member.empty() ? commit.removes || !has_members() : is_from_owner(commit, where);
+}
+
 const wire::GroupMember* ConsumerGroup::member(const std::string& id) const {
   auto found = members.find(id);
   return found == members.end() ? nullptr : &found->second;
@@ -188,6 +193,14 @@ std::vector<TopicPartition> GroupTable::apply(const groups::Command& command, in
       },
       command);
   return std::move(apply.refused);
+}
+
+ConsumerGroup GroupTable::members_after(const std::string& name, const ConsumerGroup& group,
+                                        const std::vector<const groups::Command*>& commands) {
+  GroupTable copy;
+  copy.groups_[name] = group;
+  for (const groups::Command* command : commands) copy.apply(*command, 0);
+  return std::move(copy.groups_[name]);
 }
 
 const ConsumerGroup* GroupTable::find(const std::string& name) const {

@@ -31,6 +31,10 @@ struct ConsumerGroup {
 
   bool has_classic_members() const { return classic && !classic->members.empty(); }
   bool has_members() const { return !members.empty() || has_classic_members(); }
+  /// The commit's member owns the partition, and the commit is not late.
+  bool is_from_owner(const wire::groups::Commit& commit, const wire::TopicPartition& where) const;
+  /// The item of a commit outside a transaction counts.
+  bool accepts(const wire::groups::Commit& commit, const wire::TopicPartition& where) const;
   /// nullptr: it is none.
   const wire::GroupMember* member(const std::string& id) const;
   /// By each member that owns any.
@@ -46,6 +50,9 @@ class GroupTable {
 
   /// Applies the command of an entry appended at `time_ms`. Of a commit: what did not count.
   std::vector<wire::TopicPartition> apply(const wire::groups::Command& command, int64_t time_ms);
+  /// What these commands would make of the group's members and owners.
+  static ConsumerGroup members_after(const std::string& name, const ConsumerGroup& group,
+                                     const std::vector<const wire::groups::Command*>& commands);
   /// Applies a loss marker with the body kRetiresProducers.
   void retire_producers() { transactions_.retire_producers(); }
   const std::map<std::string, ConsumerGroup>& groups() const { return groups_; }

@@ -21,8 +21,11 @@ struct OffsetRecord {
 template <class Visit>
 void for_each_record(const wire::groups::Command& command, const Visit& visit) {
   if (const auto* commit = std::get_if<wire::groups::Commit>(&command)) {
+    if (!commit->transactional_id.empty()) return;
     for (const auto& item : commit->items)
       visit(OffsetRecord{commit->group, &item, commit->removes});
+  } else if (const auto* marker = std::get_if<wire::WriteMarkersRequest>(&command)) {
+    for (const auto& item : marker->offsets) visit(OffsetRecord{marker->group, &item, false});
   } else if (const auto* forget = std::get_if<wire::groups::Forget>(&command)) {
     visit(OffsetRecord{forget->group, nullptr, true});
   } else if (const auto* drop = std::get_if<wire::groups::DropTopic>(&command)) {
@@ -84,8 +87,7 @@ std::vector<uint8_t> offset_records(const Catalog& catalog, const EntryHeader& h
     for_each_record(*command, add);
   builder.skip(static_cast<int32_t>(header.record_count - offsets));
   auto batch = builder.build(Codec::kNone);
-  if (!batch.ok())
-    return empty_batch(header.base_offset, static_cast<int32_t>(header.record_count));
+  if (!batch.ok()) return {};
   stamp_batch(*batch, header.base_offset, header.term);
   return std::move(*batch);
 }

@@ -113,6 +113,13 @@ std::vector<wire::CommittedOffset> TransactionRows::end_offsets(
   return std::move(ended.offsets);
 }
 
+std::vector<wire::CommittedOffset> TransactionRows::pending_offsets(
+    const wire::WriteMarkersRequest& marker) const {
+  const auto found = offsets_.find({marker.group, marker.producer});
+  if (found == offsets_.end() || found->second.serial != marker.serial) return {};
+  return found->second.offsets;
+}
+
 void TransactionRows::supersede(const std::string& group, const wire::TopicPartition& where,
                                 int64_t sent_ms) {
   const auto is_older = [&](const wire::CommittedOffset& offset) {

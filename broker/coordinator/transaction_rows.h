@@ -22,6 +22,9 @@ class TransactionRows {
   /// The partitions in which an open transaction has sent offsets to the group.
   std::vector<wire::TopicPartition> unstable(const std::string& group) const;
 
+  /// What end_offsets() would return now.
+  std::vector<wire::CommittedOffset> pending_offsets(const wire::WriteMarkersRequest& marker) const;
+
   /// A marker for each open transaction that has sent offsets, in the order of their groups.
   std::vector<wire::WriteMarkersRequest> aborts_of_pending_offsets() const;
 

@@ -191,7 +191,13 @@ std::vector<groups::Command> sample_group_commands() {
                          .transaction = 3,
                          .serial = 4},
           sample_transaction(),
-          WriteMarkersRequest{1, 2, 3, true, {}, "g"}};
+          WriteMarkersRequest{1, 2, 3, true, {}, "g"},
+          WriteMarkersRequest{.producer = 1,
+                              .epoch = 2,
+                              .serial = 3,
+                              .commits = true,
+                              .group = "g",
+                              .offsets = {{where(1), Offset{kBig}, "m"}}}};
 }
 
 std::vector<Request> sample_requests() {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "wire/committed_offset.h"
 #include "wire/topic_partition.h"
 
 namespace strandlog::wire {
@@ -117,6 +118,8 @@ struct WriteMarkersRequest {
   bool checks_epoch = false;
   /// Likewise. It spares all but the transaction with this first offset, which no coordinator has.
   std::optional<Offset> orphan = {};
+  /// In the log of `group`: what the marker commits, for readers of __consumer_offsets only.
+  std::vector<CommittedOffset> offsets = {};
   bool operator==(const WriteMarkersRequest&) const = default;
 };
 
