@@ -187,12 +187,15 @@ Async<> PartitionCopy::take(SourceClient::Wanted asked, kafka::FetchResponse::Pa
   CopiedEntries copied(check.end);
   CO_TRY(copied.add(batches));
   if (skips_tail) copied.add_gap(std::exchange(empty_tail_, std::nullopt)->end);
+  // Comparing the last copied batch again says nothing about a fault right behind it.
+  const bool may_still_fail = copied.entries.empty() && asked.from < check.end && error_ &&
+                              error_->code != Code::kWrongIdentity && stops_copy(error_->code);
   if (!copied.entries.empty()) {
     CO_TRY(check_room(*replica()));
     if (copied.has_holes || skips_tail) note_holes(batches, check.end);
     AWAIT_TRY(append(check.end, std::move(copied)));
   }
-  error_.reset();
+  if (!may_still_fail) error_.reset();
   if (const Replica* leader = replica()) note_committed(*leader);
   co_return {};
 }
@@ -275,17 +278,19 @@ void PartitionCopy::note_holes(const std::vector<FetchedBatch>& batches, Offset 
     needs_verification = true;
     verification = {verification.id, verification.wanted_until};
   }
-  // This is how a Strandlog source shows the offsets that it has lost. A jump is far longer.
+  // A Strandlog source shows the offsets that it has lost as an empty batch without a timestamp. A
+  // jump is far longer, and takes several such batches in a row at 0.5.0.
   const auto is_empty = [](const FetchedBatch& batch) {
-    return batch.content == FetchedBatch::Content::kEmpty;
+    return batch.content == FetchedBatch::Content::kEmpty && batch.header.max_timestamp_ms < 0;
   };
-  const auto empty = std::ranges::find_if(batches, is_empty);
-  const auto last = std::find_if_not(empty, batches.end(), is_empty);
-  if (!policy.compacts && empty != last &&
-      std::prev(last)->end() < empty->begin().plus(kLossMarkerOffsets))
-    context_.reporter.tell_of(
-        uid_, events::kLinkOffsetsMissed,
-        {kv("link", link_.name), kv("from", empty->begin()), kv("to", empty->end())});
+  for (auto last = batches.begin(); !policy.compacts && last != batches.end();) {
+    const auto empty = std::find_if(last, batches.end(), is_empty);
+    last = std::find_if_not(empty, batches.end(), is_empty);
+    if (empty != last && std::prev(last)->end() < empty->begin().plus(kLossMarkerOffsets))
+      context_.reporter.tell_of(
+          uid_, events::kLinkOffsetsMissed,
+          {kv("link", link_.name), kv("from", empty->begin()), kv("to", std::prev(last)->end())});
+  }
 }
 
 void PartitionCopy::SeenEnds::add(Offset end, Time now) {

@@ -56,6 +56,9 @@ Result<void> check_source(kafka::ErrorCode code) {
     return Error{Code::kStale, "a coordinator of the source is changing"};
   if (code == kOffsetOutOfRange)
     return Error{Code::kOutOfRange, "the source does not have this offset"};
+  if (code == kCorruptMessage)
+    return Error{Code::kCorruptBatch,
+                 "the source has corrupt records here: repair them, or accept their loss there"};
   if (code == kSecurityDisabled) return Error{Code::kIo, "the source has no authorizer"};
   return Error{Code::kIo,
                "the source responds with Kafka's error " + std::to_string(static_cast<int>(code))};
