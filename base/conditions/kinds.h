@@ -39,6 +39,8 @@ inline constexpr ConditionKind kConditionKinds[] = {
      "Compaction lacks disk space"},
     {"connections-refused", "runbooks/clients.md#a-limit-is-reached",
      "The broker refuses connections because of a limit", 30'000},
+    {"consumers-stopped", "runbooks/data-directories.md#no-replica-has-a-good-copy",
+     "Kafka consumers get an error at records that are corrupt on every replica"},
     {"dead-letters-failing", "runbooks/queues.md#a-queue-has-a-problem",
      "A queue cannot write to its dead-letter topic", 10'000, 10'000},
     {"directory-copied", "runbooks/data-directories.md#a-data-directory-was-copied",

@@ -71,7 +71,8 @@ bool follows_source(std::string_view config) {
   const bool is_local = config == kMinInSyncReplicas || config.starts_with("local.") ||
                         config.starts_with("remote.") || config.ends_with(".throttled.replicas") ||
                         config == "archive.enable" || config == "deletion.protection" ||
-                        config == "restore.id" || is_link_config(config);
+                        config == "restore.id" || config == "accepted.corruption" ||
+                        is_link_config(config);
   return row != nullptr && row->has_effect && !is_local;
 }
 

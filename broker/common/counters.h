@@ -187,7 +187,7 @@ inline constexpr StatusMetric kStatusMetrics[] = {
     {"kafka_buffered_bytes", "kafka_buffered_bytes",
      "Bytes of Kafka requests and responses in memory."},
     {"kafka_lost_ranges_skipped_total", "kafka_lost_ranges_skipped_total",
-     "Ranges of lost records that Kafka consumers have skipped without an error."},
+     "Ranges of lost records that Kafka consumers have passed, as after a forced recovery."},
     {"logins_failed_total", "logins_failed_total",
      "Failed attempts to authenticate, on all ports."},
     {"requests_denied_total", "requests_denied_total", "Operations that ACLs did not permit."},

@@ -33,7 +33,10 @@ using enum TopicConfig::Type;
 
 /// The topic configs of Kafka 4.4 with its ranges, in the order of their names.
 inline constexpr TopicConfig kRows[] = {
-    // Not Kafka's, like deletion.protection, link.* and restore.id.
+    // These two are not Kafka's, like deletion.protection, link.* and restore.id.
+    {.name = "accepted.corruption",
+     .type = kReplicas,
+     .values = "*, or a list of PARTITION:OFFSET"},
     {.name = "archive.enable", .type = kBoolean, .values = "true or false"},
     {.name = "cleanup.policy",
      .type = kPolicies,

@@ -4,9 +4,11 @@
 #include <algorithm>
 
 #include "broker/catalog/backup_rows.h"
+#include "broker/catalog/feature_level.h"
 #include "broker/catalog/internal_replicas.h"
 #include "broker/catalog/leader_epochs.h"
 #include "broker/catalog/link_rows.h"
+#include "broker/common/accepted_corruption.h"
 #include "broker/common/tier_settings.h"
 #include "broker/common/topic_settings.h"
 #include "broker/controller/deleted_topics.h"
@@ -47,8 +49,11 @@ Result<void> check_deletable(const BrokerConfig& config, const CatalogTopic& top
                    "\" is protected from deletion: set deletion.protection=false first"};
 }
 
-Result<void> check_reserved_configs(const Principal& principal, const SettingMap& set,
+Result<void> check_reserved_configs(const Catalog& catalog, const Principal& principal,
+                                    const SettingMap& set,
                                     const std::vector<std::string>& unset = {}) {
+  if (set.contains(kAcceptedCorruption))
+    TRY(require_feature_level(catalog, kLevelSalvage, kAcceptedCorruption));
   if (principal.kind == Principal::Kind::kBroker) return {};
   if (set.contains(kRestoreId) || std::ranges::count(unset, kRestoreId) > 0)
     return Error{Code::kInvalidArgument, "only a restore can change restore.id"};
@@ -96,7 +101,7 @@ Result<void> check_before_it_waits(const wire::AlterTopicRequest& request, uint3
 Result<void> check_topic_change(const Catalog& catalog, const CatalogTopic* topic,
                                 const SettingMap& set, const std::vector<std::string>& unset) {
   TRY(check_setting_changes(set, unset));
-  TRY(check_reserved_configs({}, set, unset));
+  TRY(check_reserved_configs(catalog, {}, set, unset));
   if (topic != nullptr) {
     TRY(check_changeable(topic->name));
     TRY(check_change_of_copy(catalog, {}, {topic->name, set, unset}));
@@ -108,7 +113,7 @@ void TopicRequests::handle(const ReplyTo& to, const wire::CreateTopicRequest& re
                            uint32_t deadline_ms) {
   if (request.name == wire::kGroupsTopic) return create_groups_topic(to, deadline_ms);
   for (auto check : {check_topic_name(request.name), check_topic_settings(request.settings),
-                     check_reserved_configs(to.principal, request.settings),
+                     check_reserved_configs(catalog_, to.principal, request.settings),
                      check_to_keep(catalog_, request.assignments, request.partitions)}) {
     if (!check.ok()) {
       to.fail(check.error().code, check.error().text);
@@ -144,7 +149,7 @@ void TopicRequests::create_groups_topic(const ReplyTo& to, uint32_t deadline_ms)
 void TopicRequests::handle(const ReplyTo& to, const wire::AlterTopicRequest& request,
                            uint32_t deadline_ms) {
   auto fits = check_before_it_waits(request, config_.max_partitions);
-  if (fits.ok()) fits = check_reserved_configs(to.principal, request.set, request.unset);
+  if (fits.ok()) fits = check_reserved_configs(catalog_, to.principal, request.set, request.unset);
   if (fits.ok()) fits = check_change_of_copy(catalog_, to.principal, request);
   if (fits.ok()) fits = check_to_keep(catalog_, request.assignments, request.partitions);
   if (!fits.ok()) return to.fail(fits.error().code, fits.error().text);

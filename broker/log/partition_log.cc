@@ -1,5 +1,6 @@
 #include "broker/log/partition_log.h"
 
+#include "broker/common/accepted_corruption.h"
 #include "broker/log/offset_jump.h"
 #include "broker/log/remote_reader.h"
 #include "broker/replication/entry_runs.h"
@@ -148,6 +149,12 @@ std::optional<Offset> PartitionLog::end_of_loss(const Replica& replica,
                              event.damaged->first < event.damaged->end &&
                              !is_unrepairable(replica, event.damaged->first);
   return awaits_repair ? std::nullopt : health_.behind_lost(replica, event.damaged->first);
+}
+
+bool PartitionLog::is_loss_accepted(const Replica& replica, Offset end) const {
+  const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
+  return topic != nullptr &&
+         accepts_corruption(topic->settings, replica.spec.partition, end.previous());
 }
 
 void PartitionLog::set_unrepairable(const Replica& leader, Index first) {

@@ -121,6 +121,8 @@ class PartitionLog {
   static const store::CompactedPrefix::Part* divided_part(const Replica& replica, Offset from);
 
   // ---- corruption
+  /// The topic's accepted.corruption has the lost records that end before this offset.
+  bool is_loss_accepted(const Replica& replica, Offset end) const;
   /// The offset after the entries of a failed read, if no replica and no archive has them.
   std::optional<Offset> end_of_loss(const Replica& replica, const store::ReadDone& event) const;
   /// The archive cannot replace the corrupt entries that begin at `first`. It holds for this term.

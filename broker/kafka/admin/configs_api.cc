@@ -40,7 +40,8 @@ Result<void> plan_changes(const kafka::AlterConfigsRequest::Resource& asked,
     if (value) TRY(add_topic_config(name, *value, native.set));
   }
   for (const auto& [name, value] : topic.settings) {
-    if (!native.set.contains(name) && name != "deletion.protection" && name != "archive.enable")
+    if (!native.set.contains(name) && name != "deletion.protection" && name != "archive.enable" &&
+        name != "accepted.corruption")
       native.unset.push_back(name);
   }
   return {};
