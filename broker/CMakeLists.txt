@@ -152,6 +152,7 @@ strandlog_library(broker
     coordinator/groups.cc
     coordinator/marker_writer.cc
     coordinator/offset_records.cc
+    coordinator/unapplied_commands.cc
     coordinator/offset_sweeper.cc
     coordinator/queue_coordinator.cc
     coordinator/queue_group.cc
@@ -175,6 +176,7 @@ strandlog_library(broker
     kafka/commits_api.cc
     kafka/connection.cc
     kafka/fetch_api.cc
+    kafka/fetched_partition.cc
     kafka/fetch_session.cc
     kafka/implicit_session.cc
     kafka/framed_stream.cc
@@ -186,6 +188,7 @@ strandlog_library(broker
     kafka/offsets_api.cc
     kafka/produce_api.cc
     kafka/served_batches.cc
+    kafka/served_holes.cc
     kafka/share/share_admin_api.cc
     kafka/share/share_fetch_api.cc
     kafka/share_sessions.cc
@@ -229,6 +232,7 @@ strandlog_library(broker
     log/entry_sizes.cc
     log/fetch_sessions.cc
     log/gap_index.cc
+    log/holes.cc
     log/partition_log.cc
     log/partition_log_counts.cc
     log/remote_cache.cc
@@ -240,6 +244,7 @@ strandlog_library(broker
     partition/fence.cc
     partition/batch_starts.cc
     partition/fetch.cc
+    partition/fetch_holes.cc
     partition/fetch_response.cc
     partition/list_offsets.cc
     partition/produce.cc

@@ -116,6 +116,15 @@ const Transaction* TransactionTable::last_ended(int64_t producer) const {
   return found == ended_.end() ? nullptr : &found->second;
 }
 
+bool TransactionTable::has_marker_at(Offset offset) const {
+  for (auto at = by_marker_.rbegin(); at != by_marker_.rend(); ++at) {
+    const Transaction& one = ended_.at(at->second);
+    if (one.marker_offset <= offset)
+      return one.marker_offset == offset && one.producer != Marker::kGapProducer;
+  }
+  return false;
+}
+
 const Transaction* TransactionTable::first_undecided(Index commit) const {
   if (is_mutant(Mutant::kStableEndIgnoresOpen)) return nullptr;
   const Transaction* first = nullptr;

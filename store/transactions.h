@@ -50,6 +50,8 @@ class TransactionTable {
   /// The producer's last marker; null if none is known. Its transactions up to that serial have
   /// ended here.
   const Transaction* last_ended(int64_t producer) const;
+  /// A producer's last marker has this offset.
+  bool has_marker_at(Offset offset) const;
   /// The earliest transaction without a marker up to `commit`; null if there is none.
   const Transaction* first_undecided(Index commit) const;
   /// Those that overlap the offsets [begin, end), in the order of their markers.

@@ -113,6 +113,13 @@ struct FetchRequest {
   // Not on the wire, for queues:
   bool is_exact = false;    ///< see PartitionLog::Query
   bool may_follow = false;  ///< a follower serves what it knows to be committed
+  /// Not on the wire, for Kafka's Fetch. A read that finds only a hole continues behind it.
+  enum class Holes : uint8_t {
+    kReturned,
+    kPassed,        ///< if the log ends in the hole, the fetch waits as it does at the end
+    kPassedAtOnce,  ///< the same, but a reader that has just arrived at the hole does not wait
+  };
+  Holes holes = Holes::kReturned;
   bool operator==(const FetchRequest&) const = default;
 };
 
@@ -264,7 +271,7 @@ struct WantBrokerRequest {
 struct MoveReplicaRequest {
   TopicPartition where;
   BrokerId from, to;
-  bool dry_run = false;  ///< only says whether it could begin
+  bool dry_run = false;         ///< only says whether it could begin
   bool needs_majority = false;  ///< a recovery adds its empty replica without one
   bool operator==(const MoveReplicaRequest&) const = default;
 };
@@ -390,9 +397,9 @@ struct MetadataAnswer {
   struct Replica {
     BrokerId broker;
     Uid uid;
-    bool lost = false;         ///< its store is gone
-    bool faulty = false;       ///< out of service, as its broker told the answering one
-    bool out_of_sync = false;  ///< as the partition's leader has announced
+    bool lost = false;          ///< its store is gone
+    bool faulty = false;        ///< out of service, as its broker told the answering one
+    bool out_of_sync = false;   ///< as the partition's leader has announced
     bool is_truncated = false;  ///< its journal has lost entries, so it cannot vote
     /// For Kafka's ISR, health and metrics.
     bool is_in_sync(bool is_broker_alive) const {
@@ -462,6 +469,14 @@ struct ProduceAnswer {
   bool operator==(const ProduceAnswer&) const = default;
 };
 
+/// Offsets of a log that have no records.
+struct Hole {
+  Offset begin, end;
+  bool is_lost = false;      ///< they may have had some
+  int64_t timestamp_ms = 0;  ///< of what a link's source has hidden at the last offset; 0: nothing
+  bool operator==(const Hole&) const = default;
+};
+
 struct FetchAnswer {
   struct Item {
     TopicPartition where;
@@ -478,7 +493,10 @@ struct FetchAnswer {
     bool is_parked = false;  ///< requests need not name it until a response does
     // Only for a request with `is_for_kafka`, and never encoded:
     Offset local_start = {};
-    Term local_start_term = {};  ///< of the last entry before that offset
+    Term local_start_term = {};             ///< of the last entry before that offset
+    Offset read_from = {};                  ///< it is behind the holes that were passed
+    std::vector<Hole> passed = {};          ///< the first of those that a link must see
+    bool ends_with_dropped_marker = false;  ///< compaction has dropped one just below `stable_end`
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;

@@ -2,27 +2,10 @@
 
 #include <utility>
 
-#include "base/entry.h"
 #include "base/record_batch.h"
-#include "store/transactions.h"
 
 namespace strandlog::broker {
 namespace {
-
-// Only a batch with holes is unpacked, and only when a consumer arrives at the end with it.
-bool lacks_last_record(const BatchHeader& header, ByteView batch, Offset last) {
-  if (header.record_count > header.last_offset_delta ||
-      (header.attributes & BatchHeader::kControl) != 0)
-    return false;
-  if (header.record_count == 0) return true;
-  bool has_it = false;
-  std::vector<uint8_t> scratch;
-  const auto visited = visit_records(batch, kMaxEntryBytes, scratch, [&](const RecordView& record) {
-    has_it = record.offset == last;
-    return true;
-  });
-  return visited.ok() && !has_it;
-}
 
 int32_t epoch_to_send(const BatchHeader& header, const LeaderEpochs& epochs, Offset local_start,
                       Term local_start_term) {
@@ -39,24 +22,6 @@ size_t bytes_to_copy(const Bytes& batch) {
 }
 
 }  // namespace
-
-void mark_empty_end(kafka::Records& records, Offset end) {
-  if (records.pieces.empty()) return;
-  const Bytes batch = records.pieces.back();
-  const auto header = decode_batch_header(batch);
-  if (!header.ok()) return;
-  const Offset last = header->base_offset.plus(static_cast<uint64_t>(header->last_offset_delta));
-  if (last.plus(1) < end || !lacks_last_record(*header, batch, last)) return;
-
-  records.pieces.pop_back();
-  if (last > header->base_offset) records.pieces.push_back(Bytes::take(without_last_offset(batch)));
-  constexpr Marker kGap{.producer = Marker::kGapProducer, .commits = true};
-  // A link compares markers by their timestamps, unless one has none.
-  std::vector<uint8_t> marker = kGap.encode(-1);
-  set_base_offset(marker, last);
-  set_leader_epoch(marker, header->leader_epoch);
-  records.pieces.push_back(Bytes::take(std::move(marker)));
-}
 
 // The stored bytes are shared, so the epochs go into copies of the batches' beginnings.
 void stamp_leader_epochs(kafka::Records& records, const LeaderEpochs& epochs, Offset local_start,

@@ -7,11 +7,6 @@
 
 namespace strandlog::broker {
 
-/// librdkafka moves its position only past records and markers, and applications wait for it to
-/// reach the end offset. So if the batches reach `end` without either at their last offset, that
-/// offset becomes a marker of no transaction. Each piece must be one batch.
-void mark_empty_end(kafka::Records& records, Offset end);
-
 /// Replaces the terms in the batches by the epochs that Metadata reports. Batches below the local
 /// start were repacked, or may come from another log, so they count as of `local_start_term` at
 /// the latest. Each piece must be one batch, and is no longer afterwards.

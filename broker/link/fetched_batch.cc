@@ -127,13 +127,16 @@ Result<OffsetContent> OffsetContent::at(Offset offset, const FetchedBatch& batch
   if (batch.content != FetchedBatch::Content::kRecords &&
       batch.end() > batch.begin().plus(kLossMarkerOffsets)) {
     found.kind = Kind::kSkipped;
-    // A broker serves the last offset of its log as a batch of its own, if it has no record.
+    // A source can serve the last offset of a jump apart from the rest.
     found.may_be_hole =
         !looks_like_jump(offset, batch.end()) && !looks_like_jump(offset, batch.end().plus(1));
   } else if (batch.content == FetchedBatch::Content::kHidden &&
              batch.header.max_timestamp_ms >= 0) {
     found.kind = Kind::kHidden;
     if (batch.end() == offset.plus(1)) found.digest = batch.header.max_timestamp_ms;
+  } else if (batch.content == FetchedBatch::Content::kEmpty && batch.header.max_timestamp_ms > 0 &&
+             batch.end() == offset.plus(1)) {
+    found.digest = batch.header.max_timestamp_ms;
   }
   TRY(batch.visit([&](const RecordView& record) {
     if (record.offset == offset)
@@ -143,6 +146,9 @@ Result<OffsetContent> OffsetContent::at(Offset offset, const FetchedBatch& batch
 }
 
 OffsetContent::Match OffsetContent::match(const OffsetContent& at_source, bool is_compacted) const {
+  if (kind == Kind::kHidden && at_source.kind == Kind::kUnknown && digest &&
+      digest == at_source.digest)
+    return Match::kEqual;
   if (kind < Kind::kHidden || at_source.kind == Kind::kUnknown ||
       (at_source.may_be_hole && is_compacted))
     return Match::kUnknown;

@@ -50,7 +50,7 @@ struct OffsetContent {
   enum class Match : uint8_t { kEqual, kDifferent, kUnknown };
 
   Kind kind = Kind::kUnknown;
-  /// Of the record, or the timestamp of a hidden batch that ends here.
+  /// Of the record, or the timestamp of a hidden or an empty batch that ends here.
   std::optional<uint64_t> digest = {};
   int64_t timestamp_ms = 0;  ///< of the record
   bool may_be_hole = false;  ///< it is kSkipped, but compaction could have left the same

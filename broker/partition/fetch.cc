@@ -14,6 +14,7 @@ constexpr uint32_t kMaxFetchBytes = 12u << 20;
 constexpr size_t kMaxItems = 4096;
 // Each read may bring a whole entry, however few bytes were asked for.
 constexpr size_t kMaxOpenReads = 8;
+constexpr uint64_t kMaxHoleReadBytes = 1U << 20;
 
 // After its wait, a fetch that has read something begins new reads for only so long.
 constexpr int64_t kMaxReadingMs = 500;
@@ -105,8 +106,10 @@ void Fetch::attempt(uint64_t id) {
     pending.items.emplace_back().asked = *woken;
   }
   bool anything = pending.items.empty() && !(pending.session && pending.session->size() > 0);
-  while (pending.next_item < pending.items.size() && pending.open_reads < kMaxOpenReads)
-    anything |= look(pending, pending.next_item++);
+  while (pending.next_item < pending.items.size() && pending.open_reads < kMaxOpenReads) {
+    anything |= look(pending, pending.next_item);
+    if (!std::exchange(pending.items[pending.next_item].looks_again, false)) ++pending.next_item;
+  }
   if (pending.open_reads > 0) return;  // the last of them comes back here
   if (pending.has_read_disk || pending.deadline <= turn_.now ||
       (anything && is_worth_an_answer(pending))) {
@@ -120,7 +123,8 @@ bool Fetch::is_worth_an_answer(const PendingFetch& pending) const {
   if (pending.items.empty()) return true;
   uint64_t bytes = 0;
   for (const Item& item : pending.items) {
-    if (item.error || item.follower || item.found.location == PartitionLog::Location::kRemote)
+    if (item.error || item.follower || ends_wait(pending.request, item) ||
+        item.found.location == PartitionLog::Location::kRemote)
       return true;
     // Whole entries rarely fill a limit exactly. Waiting adds nothing to a read that was cut short.
     bytes += std::max(item.bytes, item.found.is_cut ? item.limit : 0);
@@ -131,6 +135,7 @@ bool Fetch::is_worth_an_answer(const PendingFetch& pending) const {
 
 bool Fetch::keep(PendingFetch& pending, Item& item, PartitionLog::Outcome outcome) {
   item.remote_error.reset();
+  if (pass_hole(pending.request, item, outcome)) return ends_wait(pending.request, item);
   if (auto* run = std::get_if<PartitionLog::Run>(&outcome)) {
     item.found = std::move(*run);
     join_pieces(item.found.entries, store::kMaxReadPieces);
@@ -195,7 +200,7 @@ bool Fetch::look(PendingFetch& pending, size_t index) {
     if (!item.end_confirmed && !item.confirming) confirm_end(pending, index, replica);
   }
   item.is_caught_up = item.asked.from <= replica.high_watermark;
-  return false;
+  return ends_wait(request, item);
 }
 
 bool Fetch::look_at_follower(PendingFetch& pending, size_t index, Replica& replica) {
@@ -254,6 +259,8 @@ bool Fetch::start_read(PendingFetch& pending, size_t index, Replica& replica) {
                        turn_.now >= pending.deadline.plus_ms(kMaxReadingMs);
   if (is_late || (taken > 0 && taken >= most)) return true;
   uint64_t bytes = std::min<uint64_t>(item.asked.max_bytes, most - std::min(taken, most));
+  // A long hole takes few reads, however small the client's limit is.
+  bytes = std::max(bytes, std::min(item.passed_bytes, kMaxHoleReadBytes));
   const uint64_t entry_bytes = mean_entry_bytes(*replica.stored, config_.store.segment_bytes);
   if (pending.request.is_for_kafka) {
     if (taken > 0 && entry_bytes > 2 * bytes &&
@@ -328,11 +335,20 @@ void Fetch::on_read(const store::ReadDone& event) {
   reads_.erase(found);
   auto fetch = fetches_.find(owner.fetch);
   if (fetch == fetches_.end()) return;
-  Item& item = fetch->second.items[owner.item];
-  fetch->second.taken -= item.reading;
+  PendingFetch& pending = fetch->second;
+  Item& item = pending.items[owner.item];
+  pending.taken -= item.reading;
   held_bytes_ -= std::exchange(item.reading, 0);
-  --fetch->second.open_reads;
-  keep(fetch->second, item, log_.finish(disk, event));
+  --pending.open_reads;
+  keep(pending, item, log_.finish(disk, event));
+  if (std::exchange(item.looks_again, false)) {
+    pending.next_item = 0;
+    // Reading a hole from the disk is no reason to respond early.
+    if (pending.taken == 0 && turn_.now < pending.deadline) {
+      pending.has_read_disk = false;
+      set_deadline(pending);
+    }
+  }
   attempt(owner.fetch);
 }
 

@@ -62,6 +62,11 @@ class Fetch {
     std::optional<wire::BrokerAddress> follower;  ///< the consumer should fetch there
     /// It ends no wait, so that the other items are served as usual.
     std::optional<wire::WireError> remote_error;
+    // `asked.from` moves past holes; see FetchRequest::holes.
+    std::vector<wire::Hole> passed;
+    uint64_t passed_bytes = 0;  ///< 0: it has not moved
+    bool has_just_arrived = false;
+    bool looks_again = false;
   };
   struct Waiter : WaitHook {
     uint64_t fetch = 0;
@@ -106,6 +111,15 @@ class Fetch {
   bool start_read(PendingFetch& pending, size_t index, Replica& replica);
   /// False while the item waits for a download.
   bool keep(PendingFetch& pending, Item& item, PartitionLog::Outcome outcome);
+  // fetch_holes.cc
+  /// Moves the item on if the outcome is only a hole, or corruption that an operator has accepted.
+  bool pass_hole(const wire::FetchRequest& request, Item& item,
+                 const PartitionLog::Outcome& outcome);
+  static bool ends_wait(const wire::FetchRequest& request, const Item& item) {
+    return request.holes == wire::FetchRequest::Holes::kPassedAtOnce && item.has_just_arrived;
+  }
+  static bool ends_with_dropped_marker(const Replica& replica);
+
   void let_go(Item& item);
   static void share_frames(std::vector<Item>& items);
   bool is_worth_an_answer(const PendingFetch& pending) const;

@@ -49,6 +49,8 @@ wire::FetchAnswer::Item Fetch::describe(const wire::FetchRequest& request, const
   wire::FetchAnswer::Item out;
   out.where = item.asked.where;
   out.error = item.error ? item.error : item.remote_error;
+  out.read_from = item.asked.from;
+  out.passed = item.passed;
   if (item.follower) {
     out.follower = item.follower->broker;
     out.follower_address = item.follower->client_address;
@@ -60,6 +62,7 @@ wire::FetchAnswer::Item Fetch::describe(const wire::FetchRequest& request, const
     if (request.is_for_kafka) {
       out.local_start = replica->stored->start.offset;
       out.local_start_term = replica->stored->start.term;
+      out.ends_with_dropped_marker = ends_with_dropped_marker(*replica);
     }
     // A deposed leader may have been given a log start whose compacted prefix it lacks so far.
     if (!out.error && !replica->leads() && out.log_start >= item.asked.from) {
@@ -115,6 +118,7 @@ void Fetch::finish(uint64_t id) {
       bytes_total_ += item.bytes;
       out.is_parked =
           pending.session && replica && out.is_end && out.frames == 0 && !item.follower &&
+          item.passed_bytes == 0 &&
           (replica->leads() || (replica->has_follower_reads && !pending.request.rack.empty())) &&
           sessions_.park(*pending.session, item.uid, item.asked);
     }

@@ -57,6 +57,7 @@ strandlog_test(broker_test
     kafka/implicit_session_test.cc
     kafka/late_requests_test.cc
     kafka/served_batches_test.cc
+    kafka/served_holes_test.cc
     link/copy_test.cc
     link/link_rules_test.cc
     partition/batch_scan_test.cc

@@ -4,7 +4,6 @@
 import contextlib
 import glob
 import json
-import os
 import pathlib
 import subprocess
 import time
@@ -14,6 +13,7 @@ import cluster as c
 import pytest
 import web
 from daemons import Daemons
+from damage_steps import corrupt, push_into_segments
 
 SETTINGS = {"http.anonymous.writes": "true", "retention.check.interval": "100ms"}
 
@@ -219,20 +219,6 @@ def test_an_embedded_broker_that_runs_five_minutes_a_day_expires_its_records():
             if not is_kept:
                 return
         pytest.fail("the record has not expired")
-
-
-def corrupt(k, broker, value, patterns=("*.seg",)):
-    """Changes one byte of `value` in the segments of a stopped broker."""
-    found = 0
-    for path in [path for pattern in patterns for path in pathlib.Path(k.data(broker)).rglob(pattern)]:
-        data = path.read_bytes()
-        found += data.count(value)
-        path.write_bytes(data.replace(value, b"#" + value[1:]))
-    assert found > 0
-
-
-def push_into_segments(k, topic, *flags):
-    k.produce(topic, b"".join(b"k%d:%s\n" % (n, os.urandom(500).hex().encode()) for n in range(3000)), *flags)
 
 
 def test_compaction_stops_at_corruption_until_the_loss_is_accepted():

@@ -53,6 +53,7 @@ add_library(sim STATIC
   remembered.cc
   resources.cc
   runtime.cc
+  served_shapes.cc
   simulation.cc
   streams.cc
   told.cc

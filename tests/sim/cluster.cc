@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "client/admin/founding.h"
 #include "client/lookup/offset_lookup.h"
+#include "tests/sim/served_shapes.h"
 #include "tests/sim/violations.h"
 
 namespace strandlog::sim {
@@ -35,6 +36,19 @@ SimCluster::SimCluster(uint64_t seed, const Options& options)
       port_(schedule_, *operator_) {
   set_log_clock([this] { return kLogDayUs + schedule_.now().us; });
   network_.set_tap([this](const Sighting& sighting) { watch_.saw(sighting); });
+  network_.streams().on_exchange = [this](const std::vector<Bytes>& request,
+                                          const Bytes& response) {
+    const auto has_compacted_transactions = [](const auto& one) {
+      return one.second.prefix && one.second.producers.transactions().ended_count() > 0;
+    };
+    const std::string fault = fault_in_served_shape(request, response, [&] {
+      return std::ranges::any_of(brokers(), [&](const auto& broker) {
+        return !broker->is_up() ||
+               std::ranges::any_of(broker->store().replicas(), has_compacted_transactions);
+      });
+    });
+    if (!fault.empty()) violated(fault);
+  };
   for (size_t n = 1; n <= options.brokers; ++n) add_broker(n, options);
 }
 

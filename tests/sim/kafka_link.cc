@@ -40,7 +40,11 @@ void KafkaLink::close() {
 }
 
 void KafkaLink::send(const std::vector<Bytes>& request, std::function<void(Bytes)> on_response) {
-  waiting_.push_back(std::move(on_response));
+  waiting_.emplace_back(
+      [this, request, on_response = std::move(on_response)](const Bytes& response) {
+        if (!response.empty()) streams_.on_exchange(request, response);
+        on_response(response);
+      });
   for (const Bytes& piece : request)
     unsent_.insert(unsent_.end(), piece.view().begin(), piece.view().end());
   if (!socket_) socket_ = streams_.connect(address_, [this](StreamEvent::Kind) { transfer(); });

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/stream_server.h"
 #include "tests/dice.h"
@@ -43,6 +44,10 @@ class Streams {
   using Notify = std::function<void(StreamEvent::Kind)>;
 
   Streams(Schedule& schedule, Dice dice) : schedule_(schedule), dice_(std::move(dice)) {}
+
+  /// Kafka clients pass it each request with its response.
+  std::function<void(const std::vector<Bytes>&, const Bytes&)> on_exchange = [](const auto&,
+                                                                                const auto&) {};
 
   /// `wake` is called when the server has an event.
   std::unique_ptr<StreamServer> listen(const std::string& address, std::function<void()> wake);

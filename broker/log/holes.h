@@ -1,0 +1,26 @@
+// The entries of a log that take offsets, but hold nothing that a producer wrote. Pure.
+#pragma once
+
+#include <optional>
+
+#include "base/entry.h"
+#include "wire/client_messages.h"
+
+namespace strandlog::broker {
+
+/// Nothing for records, a transaction's marker, group offsets, and an entry without offsets.
+std::optional<wire::Hole> hole_of(const EntryHeader& header, ByteView body);
+
+inline bool is_jump(const wire::Hole& hole) {
+  return hole.end > hole.begin.plus(kLossMarkerOffsets);
+}
+
+/// A link that reads this log must learn of it.
+inline bool is_reported(const wire::Hole& hole) { return hole.is_lost || is_jump(hole); }
+
+/// A link whose own log ends at `from` fetches that offset, to compare the hole's timestamp.
+inline bool is_compared(const wire::Hole& hole, Offset from) {
+  return hole.timestamp_ms > 0 && hole.end == from.plus(1) && !is_jump(hole);
+}
+
+}  // namespace strandlog::broker
