@@ -8,6 +8,7 @@
 namespace strandlog::broker {
 
 void Conditions::raise(const ConditionKind& kind, const std::string& cause) {
+  CHECK(kind.hold_ms > 0);  // or nobody would ever see it
   Raised& raised = raised_[kind.name];
   const bool continues = raised.kind != nullptr && turn_.now < raised.last.plus_ms(kind.hold_ms);
   raised = {&kind, continues ? raised.first : turn_.now, turn_.now,
