@@ -1,7 +1,6 @@
 #include "broker/coordinator/unapplied_commands.h"
 
 #include <algorithm>
-#include <set>
 #include <span>
 
 #include "broker/coordinator/offset_records.h"
@@ -45,15 +44,16 @@ uint32_t UnappliedCommands::sort_items(const GroupTable& applied,
     changed = GroupTable::members_after(commit.group, *group, earlier);
     group = &changed;
   }
-  const auto refused = std::ranges::stable_partition(
-      commit.items, [&](const auto& item) { return group->accepts(commit, item.where); });
-  return static_cast<uint32_t>(commit.items.size() - refused.size());
+  const auto refused =
+      std::stable_partition(commit.items.begin(), commit.items.end(),
+                            [&](const auto& item) { return group->accepts(commit, item.where); });
+  return static_cast<uint32_t>(refused - commit.items.begin());
 }
 
 std::vector<wire::CommittedOffset> UnappliedCommands::committed_by(
     const GroupTable& applied, const wire::WriteMarkersRequest& marker) const {
   if (!marker.commits) return {};
-  std::set<wire::TopicPartition> superseded;
+  std::map<wire::TopicPartition, int64_t> superseded_before_ms;
   for (const Proposal& one : of(marker.group)) {
     const auto* commit = std::get_if<wire::groups::Commit>(&one.command);
     const auto* other = std::get_if<wire::WriteMarkersRequest>(&one.command);
@@ -61,12 +61,17 @@ std::vector<wire::CommittedOffset> UnappliedCommands::committed_by(
     if ((other != nullptr && other->producer == marker.producer) ||
         (forget != nullptr && forget->used_ms == wire::groups::Forget::kWithPendingOffsets))
       return {};
+    for (size_t i = 0; other != nullptr && i < other->offsets.size(); ++i) {
+      int64_t& before_ms = superseded_before_ms[other->offsets[i].where];
+      before_ms = std::max(before_ms, other->offsets[i].time_ms);
+    }
     if (commit == nullptr) continue;
     for (const auto& item : std::span(commit->items).first(one.offsets))
-      superseded.insert(item.where);
+      superseded_before_ms[item.where] = INT64_MAX;
   }
   std::vector<wire::CommittedOffset> offsets = applied.transactions().pending_offsets(marker);
-  std::erase_if(offsets, [&](const auto& one) { return superseded.contains(one.where); });
+  std::erase_if(offsets,
+                [&](const auto& one) { return one.time_ms < superseded_before_ms[one.where]; });
   return offsets;
 }
 

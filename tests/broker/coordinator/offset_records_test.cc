@@ -66,10 +66,10 @@ class ShownCommits : public testing::Test {
     for (const auto& one : table_.offsets_of("g")) offsets.push_back(one.offset.value);
     return offsets;
   }
-  void send_in_transaction(uint64_t serial) {
+  void send_in_transaction(uint64_t serial, int64_t producer = 1) {
     wire::groups::Commit commit{"g", "", {{kFirst, Offset{10}}, {kSecond, Offset{11}}}};
     commit.transactional_id = "t";
-    commit.producer = 1;
+    commit.producer = producer;
     commit.serial = serial;
     EXPECT_TRUE(propose(commit).empty());
     apply_all();
@@ -91,6 +91,12 @@ TEST_F(ShownCommits, OmitAPartitionThatIsAboutToHaveAnotherOwner) {
       propose(wire::groups::Commit{"g", "a", {{kFirst, Offset{1}}, {kSecond, Offset{2}}}});
   EXPECT_EQ(shown, std::vector<uint64_t>{2});
   EXPECT_EQ(stored(), shown);
+}
+
+TEST_F(ShownCommits, OmitATransactionThatALaterOneIsAboutToSupersede) {
+  for (const int64_t producer : {1, 2}) send_in_transaction(1, producer);
+  EXPECT_EQ(propose(wire::WriteMarkersRequest{2, 0, 1, true, {}, "g"}).size(), 2U);
+  EXPECT_TRUE(propose(wire::WriteMarkersRequest{1, 0, 1, true, {}, "g"}).empty());
 }
 
 TEST_F(ShownCommits, OfATransactionComeWithItsCommitMarker) {
