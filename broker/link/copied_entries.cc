@@ -53,7 +53,10 @@ Result<void> CopiedEntries::add(const std::vector<FetchedBatch>& batches) {
                          std::move(body), header.max_timestamp_ms});
       end = seen;
     }
-    hidden_ms = is_hidden ? header.max_timestamp_ms : -1;
+    // The empty batch of a source that is a copy itself has the time of what it hides.
+    const bool stands_in =
+        batch.content == FetchedBatch::Content::kEmpty && header.max_timestamp_ms > 0;
+    hidden_ms = is_hidden || stands_in ? header.max_timestamp_ms : -1;
   }
   add_gap(seen, hidden_ms);
   return {};

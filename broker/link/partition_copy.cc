@@ -160,6 +160,11 @@ Error PartitionCopy::diverge(const std::string& cause) {
 
 Async<> PartitionCopy::take(SourceClient::Wanted asked, kafka::FetchResponse::Partition fetched,
                             uint64_t connection, bool had_room) {
+  // The copy does not need the batch that it has only wanted to compare.
+  if (fetched.error == kafka::ErrorCode::kCorruptMessage && last_ && asked.from < last_->first) {
+    last_->second = {};
+    co_return {};
+  }
   CO_TRY(check_source(fetched.error));
   if (replica() == nullptr || fetched.high_watermark < 0) co_return {};
   const Check check{connection, asked.leader.epoch, replica()->stored->next_offset};
