@@ -113,13 +113,9 @@ struct FetchRequest {
   // Not on the wire, for queues:
   bool is_exact = false;    ///< see PartitionLog::Query
   bool may_follow = false;  ///< a follower serves what it knows to be committed
-  /// Not on the wire, for Kafka's Fetch. A read that finds only a hole continues behind it.
-  enum class Holes : uint8_t {
-    kReturned,
-    kPassed,        ///< if the log ends in the hole, the fetch waits as it does at the end
-    kPassedAtOnce,  ///< the same, but a reader that has just arrived at the hole does not wait
-  };
-  Holes holes = Holes::kReturned;
+  /// Not on the wire, for Kafka's Fetch. A read that finds no record continues behind that hole. If
+  /// the log ends there, the fetch waits as it does at the end.
+  bool passes_holes = false;
   bool operator==(const FetchRequest&) const = default;
 };
 
@@ -493,9 +489,10 @@ struct FetchAnswer {
     bool is_parked = false;  ///< requests need not name it until a response does
     // Only for a request with `is_for_kafka`, and never encoded:
     Offset local_start = {};
-    Term local_start_term = {};             ///< of the last entry before that offset
-    Offset read_from = {};                  ///< it is behind the holes that were passed
-    std::vector<Hole> passed = {};          ///< the first of those that a link must see
+    Term local_start_term = {};     ///< of the last entry before that offset
+    Offset read_from = {};          ///< it is behind the holes that were passed
+    std::vector<Hole> passed = {};  ///< of those, one that is_compared() and one that is_reported()
+    int64_t passed_timestamp_ms = 0;        ///< of the last one
     bool ends_with_dropped_marker = false;  ///< compaction has dropped one just below `stable_end`
     bool operator==(const Item&) const = default;
   };

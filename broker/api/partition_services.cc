@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/coordinator/offset_records.h"
+
 namespace strandlog::broker {
 
 PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& space,
@@ -16,7 +18,10 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
       log(context.config, context.turn, context.store, context.replicas, context.catalog,
           context.health, &remote),
       fetch(context.config, context.turn, context.store, context.replicas, context.locator, log,
-            context.metrics),
+            context.metrics,
+            [&catalog = context.catalog](const EntryView& entry) {
+              return !offset_records(catalog, entry.header, entry.body).empty();
+            }),
       list_offsets(context.config, context.turn, context.store, context.replicas, context.locator,
                    log),
       time_index(context.turn, context.store, context.state_store, context.replicas),

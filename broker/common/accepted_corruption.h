@@ -16,7 +16,7 @@ constexpr const char* kAcceptedCorruption = "accepted.corruption";
 /// The config's value after the loss that ends with `last` is accepted too.
 inline std::string with_accepted_corruption(const SettingMap& settings, uint32_t partition,
                                             Offset last) {
-  const std::string item = std::to_string(partition) + ":" + std::to_string(last.value);
+  std::string item = std::to_string(partition) + ":" + std::to_string(last.value);
   const auto found = settings.find(kAcceptedCorruption);
   if (found == settings.end() || found->second.empty()) return item;
   const bool has_it =

@@ -33,7 +33,7 @@ using enum TopicConfig::Type;
 
 /// The topic configs of Kafka 4.4 with its ranges, in the order of their names.
 inline constexpr TopicConfig kRows[] = {
-    // These two are not Kafka's, like deletion.protection, link.* and restore.id.
+    // Kafka lacks accepted.corruption, archive.enable, deletion.protection, link.* and restore.id.
     {.name = "accepted.corruption",
      .type = kReplicas,
      .values = "*, or a list of PARTITION:OFFSET"},

@@ -27,8 +27,7 @@ Offset offset_of(const FetchTarget& target) {
   return {static_cast<uint64_t>(target.asked->offset)};
 }
 
-wire::FetchRequest native_fetch(const KafkaCall& call, const kafka::FetchRequest& request,
-                                uint32_t max_bytes) {
+wire::FetchRequest native_fetch(const kafka::FetchRequest& request, uint32_t max_bytes) {
   wire::FetchRequest native;
   native.max_wait_ms = 0;
   native.max_bytes = max_bytes;
@@ -36,29 +35,8 @@ wire::FetchRequest native_fetch(const KafkaCall& call, const kafka::FetchRequest
   native.reads_compacted = true;
   native.reads_committed = request.isolation_level != 0;
   native.is_for_kafka = true;
-  native.holes = call.client.version >= kFirstFetchWithEmptyBatches
-                     ? wire::FetchRequest::Holes::kPassedAtOnce
-                     : wire::FetchRequest::Holes::kPassed;
+  native.passes_holes = true;
   return native;
-}
-
-// KafkaJS advances one offset per fetch through a hole, unless the response has a later record.
-// Each step reads one batch, unless it is of __consumer_offsets, where many can have no record.
-Task<bool> read_next_batch(const KafkaCall& call, const kafka::FetchRequest& request,
-                           wire::TopicPartition where, FetchedPartition& fetched, size_t limit) {
-  constexpr int kMaxSteps = 64;
-  for (int step = 0; step < kMaxSteps && fetched.may_lack_record(); ++step) {
-    const uint32_t max_bytes = step == 0 ? 1 : kGroupEntriesBytes;
-    wire::FetchRequest native = native_fetch(call, request, max_bytes);
-    native.items.push_back({where, fetched.end(), max_bytes});
-    auto task = call.backend.call<wire::FetchAnswer>(std::move(native),
-                                                     call.backend.now().plus_ms(kConfirmEndMs));
-    const auto outcome = co_await task;
-    if (error_at(outcome, 0) != nullptr || fetched.bytes() + total_bytes(outcome.records) > limit ||
-        !fetched.add(outcome.answer.items[0], outcome.records))
-      co_return false;
-  }
-  co_return true;
 }
 
 /// Tells the connection's session what is parked now, and adds a target for each woken partition.
@@ -102,7 +80,7 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
   if (targets.empty() && call.fetch_session.native_id() == 0) co_return response;
   uint32_t bytes_left = at_least_zero(request.max_bytes);
   if (call.is_short_of_memory) bytes_left = std::min(bytes_left, kFetchBytesWhileShort);
-  wire::FetchRequest native = native_fetch(call, request, bytes_left);
+  wire::FetchRequest native = native_fetch(request, bytes_left);
   native.may_park = call.fetch_session.is_open();
   native.session = call.fetch_session.native_id();
   native.items.reserve(targets.size());
@@ -136,16 +114,10 @@ Task<kafka::FetchResponse> serve(const KafkaCall& call, kafka::FetchRequest requ
         std::exchange(rest, rest.subspan(item.frames)).first(item.frames);
     if (targets[i].answered == nullptr) continue;
     kafka::FetchResponse::Partition& answered = *targets[i].answered;
-    FetchedPartition fetched(call.backend, targets[i].group, offset_of(targets[i]), answered);
-    if (!fetched.begin(item, runs)) continue;
+    fill_fetched_partition(call, targets[i].group, offset_of(targets[i]), item, runs, answered);
     // As in Kafka, only the response's first batch may exceed the limits.
     const size_t limit =
         has_records ? std::min(bytes_left, at_least_zero(targets[i].asked->max_bytes)) : SIZE_MAX;
-    if (fetched.may_lack_record() && fetched.bytes() <= limit) {
-      auto reading = read_next_batch(call, request, item.where, fetched, limit);
-      co_await reading;
-    }
-    if (fetched.bytes() <= limit) fetched.finish(call.client.version);
     if (total_bytes(answered.records.pieces) > limit) {
       answered.records.pieces.clear();
       answered.aborted.clear();

@@ -16,19 +16,6 @@ Offset end_of_batch(const BatchHeader& header) {
   return header.base_offset.plus(static_cast<uint64_t>(header.last_offset_delta) + 1);
 }
 
-// It unpacks only a batch with holes that begins before the offset.
-bool has_record_from(const Bytes& batch, Offset from) {
-  const BatchHeader header = decode_batch_header(batch).value();
-  if (header.base_offset >= from || header.record_count > header.last_offset_delta) return true;
-  bool has_one = false;
-  std::vector<uint8_t> scratch;
-  const auto visited = visit_records(batch, kMaxEntryBytes, scratch, [&](const RecordView& record) {
-    has_one = record.offset >= from;
-    return !has_one;
-  });
-  return has_one || !visited.ok();
-}
-
 Bytes batch_for(const wire::Hole& hole) {
   const uint64_t offsets = std::min(hole.end.value - hole.begin.value, kMaxBatchOffsets);
   std::vector<uint8_t> batch = empty_batch(hole.begin, static_cast<int32_t>(offsets));
@@ -59,7 +46,7 @@ wire::Hole final_hole(const wire::Hole* reported, Offset covered, const ReadRang
   // After a jump, it is as long as one, so that no link takes it for lost records.
   const Offset begin = reported != nullptr ? reported->begin : covered;
   return {Offset{read.end.value - std::min(read.end.value - begin.value, kMaxBatchOffsets)},
-          read.end};
+          read.end, false, read.end_timestamp_ms};
 }
 
 }  // namespace
@@ -73,11 +60,6 @@ void serve_holes(kafka::Records& records, const ReadRange& read) {
     batches = {batch_for(read.reported[0])};
     return;
   }
-  // Sarama would advance by one offset for each fetch.
-  const bool can_replace =
-      read.ends_with_dropped_marker || (read.is_log_end && read.takes_empty_batches);
-  if (can_replace && batches.size() == 1 && !has_record_from(batches[0], read.from))
-    batches.clear();
   if (read.ends_with_dropped_marker) restore_final_marker(batches, read);
   if (!read.takes_empty_batches) return;
 

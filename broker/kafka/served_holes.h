@@ -16,9 +16,9 @@ struct ReadRange {
   Offset from;  ///< the fetch offset
   Offset end;
   std::vector<wire::Hole> reported = {};  ///< in order; see is_reported() and is_compared()
-  bool is_log_end = false;                ///< for this reader
   bool ends_with_dropped_marker = false;
   bool takes_empty_batches = true;
+  int64_t end_timestamp_ms = 0;  ///< of the hole that ends the range
 };
 
 /// Adds to the stored batches only what Kafka's own log could hold for the same history.
@@ -29,7 +29,8 @@ struct ReadRange {
 /// - A final transaction marker that compaction has dropped is served, because librdkafka's
 ///   position moves only past records and markers.
 ///
-/// Each piece is one batch that has records.
+/// Each piece is one batch that has records, and the last one has a record from the fetch offset
+/// on.
 void serve_holes(kafka::Records& records, const ReadRange& read);
 
 }  // namespace strandlog::broker

@@ -18,6 +18,14 @@ inline bool is_jump(const wire::Hole& hole) {
 /// A link that reads this log must learn of it.
 inline bool is_reported(const wire::Hole& hole) { return hole.is_lost || is_jump(hole); }
 
+/// Joins two adjacent ranges of lost records, because only one empty batch can show them.
+inline bool extend_loss(wire::Hole& first, const wire::Hole& next) {
+  const bool joins =
+      first.is_lost && next.is_lost && first.end == next.begin && !is_jump({first.begin, next.end});
+  if (joins) first.end = next.end;
+  return joins;
+}
+
 /// A link whose own log ends at `from` fetches that offset, to compare the hole's timestamp.
 inline bool is_compared(const wire::Hole& hole, Offset from) {
   return hole.timestamp_ms > 0 && hole.end == from.plus(1) && !is_jump(hole);

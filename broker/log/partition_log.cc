@@ -151,6 +151,12 @@ std::optional<Offset> PartitionLog::end_of_loss(const Replica& replica,
   return awaits_repair ? std::nullopt : health_.behind_lost(replica, event.damaged->first);
 }
 
+bool PartitionLog::is_corrupt_on(const Replica& leader, BrokerId broker) const {
+  return std::ranges::any_of(leader.group->membership().voters, [&](const raft::Member& one) {
+    return one.broker == broker && health_.is_damaged({one.uid, one.broker, one.store});
+  });
+}
+
 bool PartitionLog::is_loss_accepted(const Replica& replica, Offset end) const {
   const CatalogTopic* topic = catalog_.topic(replica.spec.topic);
   return topic != nullptr &&

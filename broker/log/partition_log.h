@@ -121,6 +121,8 @@ class PartitionLog {
   static const store::CompactedPrefix::Part* divided_part(const Replica& replica, Offset from);
 
   // ---- corruption
+  /// The leader's follower on that broker has corrupt entries.
+  bool is_corrupt_on(const Replica& leader, BrokerId broker) const;
   /// The topic's accepted.corruption has the lost records that end before this offset.
   bool is_loss_accepted(const Replica& replica, Offset end) const;
   /// The offset after the entries of a failed read, if no replica and no archive has them.

@@ -14,7 +14,7 @@ constexpr uint32_t kMaxFetchBytes = 12u << 20;
 constexpr size_t kMaxItems = 4096;
 // Each read may bring a whole entry, however few bytes were asked for.
 constexpr size_t kMaxOpenReads = 8;
-constexpr uint64_t kMaxHoleReadBytes = 1U << 20;
+constexpr uint64_t kHoleBytes = 128, kMaxHoleReadBytes = 1U << 20;
 
 // After its wait, a fetch that has read something begins new reads for only so long.
 constexpr int64_t kMaxReadingMs = 500;
@@ -123,8 +123,7 @@ bool Fetch::is_worth_an_answer(const PendingFetch& pending) const {
   if (pending.items.empty()) return true;
   uint64_t bytes = 0;
   for (const Item& item : pending.items) {
-    if (item.error || item.follower || ends_wait(pending.request, item) ||
-        item.found.location == PartitionLog::Location::kRemote)
+    if (item.error || item.follower || item.found.location == PartitionLog::Location::kRemote)
       return true;
     // Whole entries rarely fill a limit exactly. Waiting adds nothing to a read that was cut short.
     bytes += std::max(item.bytes, item.found.is_cut ? item.limit : 0);
@@ -135,7 +134,7 @@ bool Fetch::is_worth_an_answer(const PendingFetch& pending) const {
 
 bool Fetch::keep(PendingFetch& pending, Item& item, PartitionLog::Outcome outcome) {
   item.remote_error.reset();
-  if (pass_hole(pending.request, item, outcome)) return ends_wait(pending.request, item);
+  if (pass_hole(pending.request, item, outcome)) return false;
   if (auto* run = std::get_if<PartitionLog::Run>(&outcome)) {
     item.found = std::move(*run);
     join_pieces(item.found.entries, store::kMaxReadPieces);
@@ -185,7 +184,9 @@ bool Fetch::look(PendingFetch& pending, size_t index) {
   }
   if (request.of_copy) return look_at_copy(pending, index, replica);
   if (item.asked.from <= replica.high_watermark) {
-    if (const wire::BrokerAddress* follower = locator_.follower_in(replica, request.rack)) {
+    // Only the leader can tell that records are lost.
+    const wire::BrokerAddress* follower = locator_.follower_in(replica, request.rack);
+    if (follower != nullptr && !log_.is_corrupt_on(replica, follower->broker)) {
       item.follower = *follower;
       return true;
     }
@@ -200,7 +201,7 @@ bool Fetch::look(PendingFetch& pending, size_t index) {
     if (!item.end_confirmed && !item.confirming) confirm_end(pending, index, replica);
   }
   item.is_caught_up = item.asked.from <= replica.high_watermark;
-  return ends_wait(request, item);
+  return false;
 }
 
 bool Fetch::look_at_follower(PendingFetch& pending, size_t index, Replica& replica) {
@@ -260,7 +261,7 @@ bool Fetch::start_read(PendingFetch& pending, size_t index, Replica& replica) {
   if (is_late || (taken > 0 && taken >= most)) return true;
   uint64_t bytes = std::min<uint64_t>(item.asked.max_bytes, most - std::min(taken, most));
   // A long hole takes few reads, however small the client's limit is.
-  bytes = std::max(bytes, std::min(item.passed_bytes, kMaxHoleReadBytes));
+  bytes = std::max(bytes, std::min(item.passed_holes * kHoleBytes, kMaxHoleReadBytes));
   const uint64_t entry_bytes = mean_entry_bytes(*replica.stored, config_.store.segment_bytes);
   if (pending.request.is_for_kafka) {
     if (taken > 0 && entry_bytes > 2 * bytes &&

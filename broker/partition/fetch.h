@@ -1,6 +1,7 @@
 // Fetch: committed entries from an offset, long poll.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -21,8 +22,13 @@ namespace strandlog::broker {
 
 class Fetch {
  public:
-  Fetch(const BrokerConfig& config, const Turn& turn, store::Store& store, Replicas& replicas,
-        const PartitionLocator& locator, PartitionLog& log, Metrics& metrics)
+  /// Whether an entry of __groups has a record for readers of __consumer_offsets.
+  using ShowsOffsets = std::function<bool(const EntryView&)>;
+
+  Fetch(
+      const BrokerConfig& config, const Turn& turn, store::Store& store, Replicas& replicas,
+      const PartitionLocator& locator, PartitionLog& log, Metrics& metrics,
+      ShowsOffsets shows_offsets = [](const EntryView&) { return true; })
       : config_(config),
         turn_(turn),
         store_(store),
@@ -30,6 +36,7 @@ class Fetch {
         locator_(locator),
         log_(log),
         metrics_(metrics),
+        shows_offsets_(std::move(shows_offsets)),
         told_pending_(metrics.counters[counter_name("pending_fetches")]),
         held_bytes_(metrics.counters[counter_name("fetch_held_bytes")]) {}
 
@@ -62,10 +69,10 @@ class Fetch {
     std::optional<wire::BrokerAddress> follower;  ///< the consumer should fetch there
     /// It ends no wait, so that the other items are served as usual.
     std::optional<wire::WireError> remote_error;
-    // `asked.from` moves past holes; see FetchRequest::holes.
+    // `asked.from` moves past holes; see FetchRequest::passes_holes.
     std::vector<wire::Hole> passed;
-    uint64_t passed_bytes = 0;  ///< 0: it has not moved
-    bool has_just_arrived = false;
+    uint64_t passed_holes = 0;
+    int64_t passed_timestamp_ms = 0;
     bool looks_again = false;
   };
   struct Waiter : WaitHook {
@@ -115,9 +122,6 @@ class Fetch {
   /// Moves the item on if the outcome is only a hole, or corruption that an operator has accepted.
   bool pass_hole(const wire::FetchRequest& request, Item& item,
                  const PartitionLog::Outcome& outcome);
-  static bool ends_wait(const wire::FetchRequest& request, const Item& item) {
-    return request.holes == wire::FetchRequest::Holes::kPassedAtOnce && item.has_just_arrived;
-  }
   static bool ends_with_dropped_marker(const Replica& replica);
 
   void let_go(Item& item);
@@ -139,6 +143,7 @@ class Fetch {
   const PartitionLocator& locator_;
   PartitionLog& log_;
   Metrics& metrics_;
+  ShowsOffsets shows_offsets_;
   uint64_t& told_pending_;  ///< as of the last turn
   uint64_t& held_bytes_;    ///< found for fetches not answered yet
   uint64_t& requests_total_ = metrics_.counters[counter_name("fetch_requests_total")];

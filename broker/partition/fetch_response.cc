@@ -51,6 +51,7 @@ wire::FetchAnswer::Item Fetch::describe(const wire::FetchRequest& request, const
   out.error = item.error ? item.error : item.remote_error;
   out.read_from = item.asked.from;
   out.passed = item.passed;
+  out.passed_timestamp_ms = item.passed_timestamp_ms;
   if (item.follower) {
     out.follower = item.follower->broker;
     out.follower_address = item.follower->client_address;
@@ -118,7 +119,7 @@ void Fetch::finish(uint64_t id) {
       bytes_total_ += item.bytes;
       out.is_parked =
           pending.session && replica && out.is_end && out.frames == 0 && !item.follower &&
-          item.passed_bytes == 0 &&
+          item.passed_holes == 0 &&
           (replica->leads() || (replica->has_follower_reads && !pending.request.rack.empty())) &&
           sessions_.park(*pending.session, item.uid, item.asked);
     }

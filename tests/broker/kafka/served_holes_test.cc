@@ -54,33 +54,28 @@ TEST(ServedHoles, BetweenBatchesAreAbsentUnlessALinkMustLearnOfThem) {
 }
 
 TEST(ServedHoles, AtTheEndGetOneEmptyBatchAndNoMarker) {
-  EXPECT_EQ(served({batch_like(0, "r")}, {{0}, {4}, {}, true}), "records 0-0, empty 1-3");
-  EXPECT_EQ(served({}, {{2}, {4}, {}, true}), "empty 2-3");
-  EXPECT_EQ(served({}, {{2}, {4}, {lost_offsets(1, 4)}, true}), "lost 1-3");
-  EXPECT_EQ(served({batch_like(0, "r...")}, {{2}, {4}, {}, true}), "empty 2-3");
-  EXPECT_EQ(served({}, {{4}, {4}, {}, true}), "");
+  EXPECT_EQ(served({batch_like(0, "r")}, {{0}, {4}}), "records 0-0, empty 1-3");
+  EXPECT_EQ(served({}, {{2}, {4}}), "empty 2-3");
+  EXPECT_EQ(served({}, {{2}, {4}, {lost_offsets(1, 4)}}), "lost 1-3");
+  EXPECT_EQ(served({}, {{4}, {4}}), "");
 }
 
 TEST(ServedHoles, OfAnyLengthTakeTwoFetchesAndShowALinkTheJump) {
   const Offset end{3 + 2000 * kJumpPiece};
   const std::vector<wire::Hole> jump = {{{3}, {3 + kJumpPiece}}};
   kafka::FetchResponse::Partition first;
-  serve_holes(first.records, {{7}, end, jump, true});
+  serve_holes(first.records, {{7}, end, jump});
   const FetchedBatch batch = fetched_batches(first, Offset{7}).value().at(0);
   const OffsetContent content = OffsetContent::at(Offset{7}, batch).value();
   EXPECT_EQ(content.kind, OffsetContent::Kind::kSkipped);
   EXPECT_FALSE(content.may_be_hole);
-  EXPECT_EQ(served({}, {batch.end(), end, jump, true}),
+  EXPECT_EQ(served({}, {batch.end(), end, jump}),
             "empty " + std::to_string(end.value - INT32_MAX) + "-" + std::to_string(end.value - 1));
 }
 
 TEST(ServedHoles, EndWithTheMarkerThatCompactionHasDropped) {
-  const auto from = [](uint64_t offset) {
-    return served({batch_like(0, "r.r..")}, {{offset}, {5}, {}, true, true});
-  };
-  EXPECT_EQ(from(2), "records 0-3, marker 4-4");
-  EXPECT_EQ(from(3), "marker 4-4");
-  EXPECT_EQ(from(4), "marker 4-4");
+  EXPECT_EQ(served({batch_like(0, "r.r..")}, {{2}, {5}, {}, true}), "records 0-3, marker 4-4");
+  EXPECT_EQ(served({}, {{3}, {5}, {}, true}), "marker 4-4");
 }
 
 TEST(ServedHoles, ShowAReversalTheTimeOfACopiedMarkerWithoutHidingALoss) {
@@ -97,7 +92,7 @@ TEST(ServedHoles, ShowAReversalTheTimeOfACopiedMarkerWithoutHidingALoss) {
 
 TEST(ServedHoles, GiveAnOldClientNoEmptyBatch) {
   const std::vector<wire::Hole> holes = {lost_offsets(0, 2), lost_offsets(3, 8)};
-  EXPECT_EQ(served({batch_like(2, "r")}, {{0}, {8}, holes, true, false, false}), "records 2-2");
+  EXPECT_EQ(served({batch_like(2, "r")}, {{0}, {8}, holes, false, false}), "records 2-2");
 }
 
 }  // namespace
