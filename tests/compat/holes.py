@@ -61,7 +61,8 @@ class Reader:
 
     def printed(self, run):
         self.output.seek(0)
-        return [line.split(" ", 1)[1] for line in self.output.read().splitlines() if line.startswith(run + " ")]
+        lines = self.output.read().splitlines()
+        return [line.split(" ", 1)[1] for line in lines if line.startswith(run + " ")]
 
     def records(self, run):
         return [line for line in self.printed(run) if line not in ("ready", "end")]

@@ -98,8 +98,21 @@ def start(k, *settings, age=0, programs=c.BIN):
 def await_link(source, copy, histories):
     add_source(copy, "source", source.kafka_servers)
     copy.on_cluster("link", "create", "source")
+    await_ends(source, copy, histories)
+
+
+def await_ends(source, copy, histories):
     for history in histories:
         c.wait_for("the copy", lambda one=history: one.end(copy) == one.end(source), quietly=True)
+
+
+def recover_from_broker_2(k):
+    k.dev("stop", "all")
+    k.dev("wipe", 1, 3)
+    starting = k.launch("dev", "start", "all", "--dir", k.dir, stdout=subprocess.DEVNULL)
+    c.wait_for("the plan", lambda: b"ready for" in k.on_cluster("restore", "plan", code=None).stdout)
+    k.on_cluster("restore", "force", "--yes")
+    starting.wait(c.DEADLINE)
 
 
 @contextlib.contextmanager
@@ -140,12 +153,7 @@ def forced_recovery():
         histories = begin(k)
         for history in histories:
             c.wait_for("broker 2 has all", lambda one=history: k.has_whole_log(one.topic, 2), quietly=True)
-        k.dev("stop", "all")
-        k.dev("wipe", 1, 3)
-        starting = k.launch("dev", "start", "all", "--dir", k.dir, stdout=subprocess.DEVNULL)
-        c.wait_for("the plan", lambda: b"ready for" in k.on_cluster("restore", "plan", code=None).stdout)
-        k.on_cluster("restore", "force", "--yes")
-        starting.wait(c.DEADLINE)
+        recover_from_broker_2(k)
         c.await_health(k)
         c.wait_for("the gap", lambda: histories[-1].end(k) > 2, quietly=True)
         yield finish(k, histories)

@@ -10,19 +10,20 @@ import cases
 import cluster as c
 import confluent_kafka
 import hole_histories as holes
+import hole_links
 import kafka_table as table
 import kafka_wire as wire
 import pytest
 from daemons import Daemons
 from kafka.record import MemoryRecords
-from link_steps import add_source
+from link_steps import add_source, with_sources
 
 OLD_FETCH, NEW_FETCH = 10, 12
 CORRUPT_MESSAGE = 2
 
 
-def fetch(connection, version, topic, offset, **limits):
-    asked = [{"name": topic, "partitions": [{"index": 0, "offset": offset, "max_bytes": 1}]}]
+def fetch(connection, version, topic, offset, partition=0, **limits):
+    asked = [{"name": topic, "partitions": [{"index": partition, "offset": offset, "max_bytes": 1}]}]
     codec = table.Codec("Fetch", version, {})
     codec.data = connection.call(codec.frame({"topics": asked, "max_bytes": 1 << 20, **limits}))
     codec.at = codec.is_flexible
@@ -70,9 +71,9 @@ def test_a_client_that_stays_in_a_final_hole_waits_for_records():
     with holes.copied_jump(holes.AGES["hours"]) as (k, (_, _, history)):
         for _ in ("from memory", "from the disk"):
             with wire.Connection(k, k.leader("end")) as connection:
-                for version in (OLD_FETCH, NEW_FETCH):
+                for version, offset in itertools.product((OLD_FETCH, NEW_FETCH), history.hole[:2]):
                     began = time.monotonic()
-                    fetch(connection, version, "end", history.hole[1], max_wait_ms=300, min_bytes=1)
+                    fetch(connection, version, "end", offset, max_wait_ms=300, min_bytes=1)
                     assert time.monotonic() - began > 0.25
             for _ in range(3):
                 holes.push_into_segments(k, "filler", "--create", "-z", "none")
@@ -117,6 +118,57 @@ def test_consumers_and_links_stop_at_corruption_until_it_is_accepted():
                 assert fetch(connection, version, "start", 0)["error"] == CORRUPT_MESSAGE
         copy.tells(1, "link-offsets-missed")
         c.wait_for("the copy", lambda: copy.lines("middle") == [b"one", b"two", b"three", b"four"])
+
+
+def test_a_consumer_is_not_sent_to_a_follower_with_corrupt_records():
+    with Daemons(3) as k:
+
+        def start():
+            for broker in (1, 2, 3):
+                own = (f"--listen.kafka=127.0.0.1:{k.port(broker) + 1}", f"--broker.rack=r{broker}")
+                k.start(broker, *own, "--journal.file.bytes=1MiB", "--journal.max.bytes=20MiB")
+
+        start()
+        k.initialize()
+        k.produce("t", b"corrupted-value\n", "--create", "-z", "none")
+        for _ in range(3):
+            holes.push_into_segments(k, "filler", "--create", "-z", "none")
+        for broker in (1, 2, 3):
+            k.stop(broker)
+            holes.corrupt(k, broker, b"corrupted-value", ("*.seg", "*.jnl"))
+        start()
+
+        def errors():
+            with wire.Connection(k, k.leader("t") or 1) as connection:
+                return [fetch(connection, NEW_FETCH, "t", 0, rack=f"r{rack}")["error"] for rack in (1, 2, 3)]
+
+        c.wait_for("each rack gets the error", lambda: errors() == [CORRUPT_MESSAGE] * 3)
+
+
+def test_a_link_reports_the_losses_of_its_source():
+    hole_links.require_reported_losses()
+
+
+def test_a_link_stops_when_its_source_jumps_over_its_records():
+    with c.Cluster(3) as source:
+        hole_links.require_stop_at_jump(source, source)
+
+
+def test_so_does_a_link_whose_source_is_the_copy_of_a_transactional_topic():
+    with c.Cluster(1) as first, with_sources(3) as source:
+        hole_links.require_stop_at_jump(source, first, outcome="commit")
+
+
+def test_an_old_client_waits_behind_commits_that_it_cannot_see():
+    with c.Cluster(1, {"delete.grace": "0"}) as k, wire.Connection(k, 1) as connection:
+        k.on_cluster("topic", "create", "t")
+        k.on_cluster("offsets", "set", "g", "t", "--to=0", "--yes")
+        k.on_cluster("topic", "delete", "t")
+        k.on_cluster("topic", "create", "t")
+        (log,) = [one["partition"] for one in k.partitions("__groups") if one["end"] > 0]
+        began = time.monotonic()
+        response = fetch(connection, OLD_FETCH, "__consumer_offsets", 0, log, max_wait_ms=300, min_bytes=1)
+        assert response["records"] or time.monotonic() - began > 0.25
 
 
 def test_consumer_offsets_has_only_the_commits_that_took_effect():

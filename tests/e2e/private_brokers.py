@@ -179,7 +179,8 @@ def test_a_broker_on_the_volume_of_another_cluster_stops():
         staging.stop(2)
         misplaced = staging.start(3)
         time.sleep(4)  # twice its wait for seeds that are merely silent
-        assert staging.run("-s", staging.server(3), "topic", "list", "--timeout=1s", code=None).returncode != 0
+        listed = staging.run("-s", staging.server(3), "topic", "list", "--timeout=1s", code=None)
+        assert listed.returncode != 0
         staging.start(2)
         assert misplaced.wait(timeout=c.DEADLINE) == 6
         assert "most of the broker's seeds belong to" in staging.log(3)

@@ -2,12 +2,13 @@
 const { Kafka, logLevel } = require("kafkajs");
 
 async function read(kafka, run) {
-  const [level, topic, offset] = run.split(":");
+  const [level, topic, start] = run.split(":");
+  let offset = start;
   const consumer = kafka.consumer({ groupId: run, readUncommitted: level === "uncommitted", maxWaitTimeInMs: 500 });
   // It starts again by itself, as when a new Kafka has no group coordinator yet.
   consumer.on(consumer.events.CRASH, ({ payload }) => payload.restart || console.log(run, payload.error.message));
-  const unsubscribe = consumer.on(consumer.events.GROUP_JOIN, () => {
-    unsubscribe();
+  // It commits nothing, and joins again when a leader changes.
+  consumer.on(consumer.events.GROUP_JOIN, () => {
     consumer.seek({ topic, partition: 0, offset });
     console.log(run, "ready");
   });
@@ -15,7 +16,10 @@ async function read(kafka, run) {
   await consumer.subscribe({ topic });
   await consumer.run({
     autoCommit: false,
-    eachMessage: async ({ message }) => console.log(run, message.offset, message.value.toString("hex")),
+    eachMessage: async ({ message }) => {
+      console.log(run, message.offset, message.value.toString("hex"));
+      offset = String(BigInt(message.offset) + 1n);
+    },
   });
 }
 
