@@ -149,7 +149,7 @@ def link():
 
 @contextlib.contextmanager
 def forced_recovery():
-    with c.Cluster(3) as k:
+    with c.Cluster(3, {"balance.enable": "false"}) as k:
         histories = begin(k)
         for history in histories:
             c.wait_for("broker 2 has all", lambda one=history: k.has_whole_log(one.topic, 2), quietly=True)

@@ -79,6 +79,7 @@ def test_a_client_that_stays_in_a_final_hole_waits_for_records():
                 holes.push_into_segments(k, "filler", "--create", "-z", "none")
             k.stop()
             holes.start(k, "--journal.file.bytes=1MiB", "--journal.max.bytes=20MiB")
+            assert k.lines("end") == [b"one", b"two"]  # the new leader knows its end
 
 
 def test_a_jump_before_an_open_transaction_is_the_end_for_committed_reads():
