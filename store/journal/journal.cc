@@ -390,6 +390,18 @@ void Journal::release(RoundNumber number) {
     remove(**file);
     file = files_.erase(file);
   }
+  // A start may add files beyond max_bytes, as after a lost end. Two stay for the next one.
+  const uint64_t most =
+      std::max<uint64_t>(options_.max_bytes / options_.file_bytes, kFewestFiles) + 2;
+  for (auto file = files_.begin(); file != files_.end() && files_.size() > most;) {
+    if ((*file)->in_use || file->get() == active_ || file->get() == before_ ||
+        is_being_erased(**file)) {
+      ++file;
+      continue;
+    }
+    remove(**file);
+    file = files_.erase(file);
+  }
 }
 
 // What may be made in the place of those that are on their way out counts.
