@@ -34,6 +34,7 @@ void erase_commits(SimBroker& broker, RoundNumber after, RoundNumber last) {
   for (const store::ChainLink& link : scan.chain) {
     if (link.found) rounds.push_back(*link.found);
   }
+  for (const auto& one : scan.earlier) rounds.push_back(one.second);
   for (size_t file = 0; file < scan.files.size(); ++file) {
     std::vector<uint8_t> content = broker.disk().bytes_of(scan.files[file].path);
     bool has_changed = false;
