@@ -415,9 +415,9 @@ def test_only_copy_is_wiped():
         k.dev("start", broker)
         c.wait_for("the plan says that no copy is left", lambda: b'"no_copy"' in k.on_cluster(
             "restore", "plan", "-o", "json", code=None).stdout)
+        c.require(b"no replica is left" in k.on_cluster("restore", "force", code=2).stdout, "no warning")
         told = k.on_cluster("restore", "force", "--yes")
-        c.require(b"every disk with a replica of t/0 is lost" in told.stderr and
-                  b"recovered" in told.stdout, f"{told}")
+        c.require(b"recovered" in told.stdout, f"{told}")
         k.on_cluster("cat", "t", code=7)
         c.wait_for("well again", lambda: k.on_cluster("health", code=None).returncode == 0)
 
