@@ -23,6 +23,6 @@ strandlog_library(base
     usable_cores.cc
   DEPS Threads::Threads
   PRIVATE_DEPS fmt::fmt spdlog::spdlog PkgConfig::STRANDLOG_LZ4 PkgConfig::STRANDLOG_ZSTD ZLIB::ZLIB Snappy::snappy
-    Boost::program_options PkgConfig::STRANDLOG_ICU)
+    Boost::program_options PkgConfig::STRANDLOG_ICU strandlog_re2)
 
 add_subdirectory(security)

@@ -1,26 +1,32 @@
-// Expression: a POSIX extended regular expression, as of grep -E.
+// Expression: a regular expression in RE2's syntax. A search takes linear time.
 #pragma once
-
-#include <regex.h>
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "base/result.h"
+
+namespace re2 {
+class RE2;
+}
 
 namespace strandlog {
 
 /// Copies share what was compiled; several threads may use it.
 class Expression {
  public:
-  /// It also takes \d and \D. kInvalidArgument, with what is wrong in it.
+  /// kInvalidArgument, with what is wrong in it.
   static Result<Expression> compile(const std::string& text);
-  /// Somewhere in the text; every byte counts, also behind a zero.
-  bool is_in(const std::string& text) const;
+  /// Somewhere in the text. `.` matches any character, also a line end. In a text that is not
+  /// UTF-8, it also matches any byte.
+  bool is_in(std::string_view text) const;
 
  private:
-  explicit Expression(std::shared_ptr<const regex_t> compiled) : compiled_(std::move(compiled)) {}
-  std::shared_ptr<const regex_t> compiled_;
+  using Compiled = std::shared_ptr<const re2::RE2>;
+  Expression(Compiled for_text, Compiled for_bytes)
+      : for_text_(std::move(for_text)), for_bytes_(std::move(for_bytes)) {}
+  Compiled for_text_, for_bytes_;
 };
 
 }  // namespace strandlog

@@ -36,6 +36,14 @@ strandlog_require("Cap'n Proto" "${CapnProto_VERSION}" 0.8)
 strandlog_require(cppzmq "${cppzmq_VERSION}" 4.7)
 strandlog_require(LZ4 "${STRANDLOG_LZ4_VERSION}" 1.9)
 strandlog_require(Zstandard "${STRANDLOG_ZSTD_VERSION}" 1.4)
+
+# Newer versions of RE2 depend on Abseil, whose pkg-config files take over a minute to resolve.
+find_path(STRANDLOG_RE2_INCLUDE_DIR re2/re2.h REQUIRED)
+find_library(STRANDLOG_RE2_LIBRARY re2 REQUIRED)
+add_library(strandlog_re2 UNKNOWN IMPORTED)
+set_target_properties(strandlog_re2 PROPERTIES
+  IMPORTED_LOCATION ${STRANDLOG_RE2_LIBRARY} INTERFACE_INCLUDE_DIRECTORIES ${STRANDLOG_RE2_INCLUDE_DIR})
+
 if(STRANDLOG_CLIENT_ONLY)
   return()
 endif()
@@ -55,10 +63,3 @@ strandlog_require(libcurl "${STRANDLOG_CURL_VERSION}" 7.85)
 strandlog_require(Expat "${STRANDLOG_EXPAT_VERSION}" 2.4)
 strandlog_require(Protobuf "${STRANDLOG_PROTOBUF_VERSION}" 3.19)
 strandlog_require(yaml-cpp "${STRANDLOG_YAML_VERSION}" 0.7)
-
-# Newer versions of RE2 depend on Abseil, whose pkg-config files take over a minute to resolve.
-find_path(STRANDLOG_RE2_INCLUDE_DIR re2/re2.h REQUIRED)
-find_library(STRANDLOG_RE2_LIBRARY re2 REQUIRED)
-add_library(strandlog_re2 UNKNOWN IMPORTED)
-set_target_properties(strandlog_re2 PROPERTIES
-  IMPORTED_LOCATION ${STRANDLOG_RE2_LIBRARY} INTERFACE_INCLUDE_DIRECTORIES ${STRANDLOG_RE2_INCLUDE_DIR})

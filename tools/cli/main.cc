@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <clocale>
 
 #include "base/option_print.h"
 #include "base/text_file.h"
@@ -73,7 +72,6 @@ Result<Exit> run(Invocation& invocation) {
 int main(int argc, char** argv) {
   hold_standard_descriptors();
   keep_freed_memory();
-  std::setlocale(LC_CTYPE, "");  // --grep matches characters, as grep does
   watch_interrupts();
   const CommandLine line = command_line(argc, argv);
   Out out(STDOUT_FILENO);
