@@ -23,6 +23,8 @@ constexpr uint32_t kLevelLifetimes = 24;
 constexpr uint32_t kLevelRewrittenSegments = 24;
 /// Group commits describe the replicas, and a sole replica can give up its lost entries.
 constexpr uint32_t kLevelSalvage = 24;
+/// A trim stores the latest times among the deleted records.
+constexpr uint32_t kLevelDeletedTimes = 24;
 constexpr uint32_t kSupportedFeatureLevel = 24;
 
 /// Ends each refusal of a cluster, peer or cap below kFloorFeatureLevel.

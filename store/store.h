@@ -16,6 +16,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/deleted_times.h"
 #include "base/entry.h"
 #include "base/env.h"
 #include "store/compacted_prefix.h"
@@ -89,6 +90,9 @@ struct LogStart {
   uint64_t chain = 0;
   /// Of a tiered partition. It has all readable offsets below `offset`, and maybe later ones.
   SharedRemote remote = {};
+  /// From feature level 24: of the records that are no longer readable. It describes the start and
+  /// does not identify it, so comparisons ignore it.
+  std::optional<DeletedTimes> deleted = {};
 
   Offset first_readable() const { return remote ? remote->start : offset; }
   bool has_remote() const { return remote && !remote->empty(); }
@@ -492,9 +496,9 @@ class Store {
     uint64_t last_write_us = 0;
     uint64_t direct_bytes = 0;  ///< of entries that were written once
     uint64_t direct_threshold = 0;
-    uint64_t room_bytes = 0;     ///< that appends can take before `disk_full`
+    uint64_t room_bytes = 0;         ///< that appends can take before `disk_full`
     uint64_t is_end_unrecorded = 0;  ///< 1 while the writes of record_progress() fail
-    uint64_t dropped_bytes = 0;  ///< of trimmed segments that wait for two checkpoints
+    uint64_t dropped_bytes = 0;      ///< of trimmed segments that wait for two checkpoints
   };
   virtual Figures figures() const = 0;
 };

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/conditions/condition.h"
+#include "base/deleted_times.h"
 #include "base/ids.h"
 #include "base/record_batch.h"
 #include "base/result.h"
@@ -510,6 +511,8 @@ struct ListOffsetsAnswer {
     Offset end;                                ///< the high watermark, confirmed by a quorum
     uint64_t unstable = 0;                     ///< offsets between the last stable offset and `end`
     Offset local_start = {}, remote_end = {};  ///< 0 without a remote log; never encoded
+    /// Nothing if the log starts at 0, and from brokers before 0.6.0.
+    std::optional<DeletedTimes> deleted = {};
     Offset stable_end() const { return {end.value - unstable}; }
     bool operator==(const Item&) const = default;
   };

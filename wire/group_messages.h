@@ -19,6 +19,13 @@
 
 namespace strandlog::wire {
 
+/// Begins the group and the transactional ID of a named replay. Such a group never expires.
+constexpr std::string_view kReplayGroupPrefix = "replay.";
+/// A transaction's offsets for one group must fit one row of the state store. Each counts with its
+/// metadata and kPendingOffsetBytes.
+constexpr size_t kMaxPendingBytes = 900u << 10;
+constexpr size_t kPendingOffsetBytes = 80;
+
 /// The topic whose partitions hold the groups; whoever leads one coordinates those in it.
 constexpr const char* kGroupsTopic = "__groups";
 /// Which of them holds a group.

@@ -31,6 +31,8 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
       retention(context.config, context.self, context.turn, context.broker_state, context.store,
                 context.replicas, context.catalog, context.locator, context.health, context.metrics,
                 context.reporter),
+      deletion_times(context.store, context.replicas, context.catalog, time_index,
+                     retention.batch_starts()),
       compactor({context.config, context.turn, context.store, context.replicas, context.catalog,
                  context.health, space, context.metrics, context.broker_state},
                 context.locator, context.reporter, worker),

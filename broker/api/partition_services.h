@@ -4,6 +4,7 @@
 #include "broker/api/append_queue.h"
 #include "broker/compaction/compactor.h"
 #include "broker/log/remote_reader.h"
+#include "broker/partition/deletion_times.h"
 #include "broker/partition/fetch.h"
 #include "broker/partition/list_offsets.h"
 #include "broker/partition/produce.h"
@@ -43,6 +44,7 @@ struct PartitionServices : Service {
   TimeLookups time_lookups;
   RecordCounts record_counts;
   Retention retention;
+  DeletionTimes deletion_times;
   Compactor compactor;
   Eraser eraser;
   std::unique_ptr<Queues> queues;

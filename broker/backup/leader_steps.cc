@@ -232,6 +232,7 @@ Async<> LeaderSteps::take_ends(Items& items) {
     point.start_term = log.start.term;
     point.start_chain = log.start.chain;
     point.deleted_below = context_.replicas.log_start(replica);
+    point.deleted = context_.replicas.trim_gate().times_below(replica, point.deleted_below);
     point.commit = {*term, replica.commit};
     point.end = replica.high_watermark;
     point.prefix_at = log.prefix ? log.prefix_listed_at : Index{};

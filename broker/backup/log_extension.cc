@@ -61,6 +61,7 @@ Async<> LogExtension::replace_log(const std::vector<store::LogObject>& objects) 
   for (size_t i = 0; i < objects.size() && log_.last != Index{}; ++i)
     AWAIT_TRY(context_.send(objects[i].download(folder_, point_.group)));
   store::LogStart start{point_.start, point_.start_term, point_.start_offset, point_.start_chain};
+  start.deleted = point_.deleted;
   if (!point_.remote.empty())
     start.remote = std::make_shared<const store::RemoteLog>(point_.remote);
   AWAIT_TRY(context_.until([this] { return context_.store.may_trim(); }));

@@ -116,6 +116,7 @@ Async<> LogReplay::restore_start() {
 
 // It needs no free space, because it may be what frees some.
 Async<> LogReplay::trim_to(store::LogStart start, store::SharedPrefix prefix) {
+  start.deleted = point_.deleted;
   const TrimGate::Proposal trim{TrimReason::kRestore, log_.start, std::move(start),
                                 std::move(prefix)};
   CO_TRY(context_.replicas.trim_gate().propose(replica_, trim));

@@ -182,7 +182,13 @@ void ListOffsets::finish(uint64_t id) {
   for (auto& item : found->second.answer.items) {
     auto located = locator_.leading(item.where);
     if (item.error || !located.replica) continue;
-    item.start = std::max(item.start, replicas_.log_start(*located.replica));
+    const Offset start = replicas_.log_start(*located.replica);
+    item.start = std::max(item.start, start);
+    if (start != Offset{})
+      item.deleted =
+          replicas_.trim_gate()
+              .times_below(*located.replica, start)
+              .value_or(DeletedTimes{.appended_ms = located.replica->stored->last_append_time_ms});
     item.end = std::max(item.end, located.replica->high_watermark);
     item.unstable = item.end.value - located.replica->stable().end.value;
   }

@@ -72,6 +72,7 @@ class Retention {
         reporter_(reporter) {}
   void tick();
   void on_read(const store::ReadDone& event) { batch_starts_.on_read(event); }
+  const BatchStarts& batch_starts() const { return batch_starts_; }
   /// Whether the logs here had nine tenths of `disk.budget` at the last look: nothing else is to
   /// come, or what others have here would go for it.
   bool is_near_budget() const { return is_near_budget_; }

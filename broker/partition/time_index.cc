@@ -12,7 +12,8 @@ namespace {
 // Rows: store/format.md, "State".
 constexpr std::string_view kTimesMachine = "times";
 constexpr size_t kStretchKeyBytes = 24;
-constexpr size_t kStretchValueBytes = 24;
+constexpr size_t kStretchValueBytes = 32;
+constexpr size_t kBytesWithoutLead = 24;
 constexpr int64_t kSaveTimesMs = 30'000;
 constexpr uint64_t kFollowBytes = 1u << 20;
 }  // namespace
@@ -23,13 +24,14 @@ void TimeIndex::load() {
     if (!page.ok()) return;
     for (const auto& [key, value] : page->rows) {
       after = key;
-      if (key.size() != kStretchKeyBytes || value.size() != kStretchValueBytes) continue;
+      if (key.size() != kStretchKeyBytes || value.size() < kBytesWithoutLead) continue;
       GroupId group;
       std::copy_n(key.begin(), group.bytes.size(), group.bytes.begin());
       const Offset first{load_be<uint64_t>(view_of(key).data() + group.bytes.size())};
       Stretch& stretch = logs_[group].stretches[first];
       stretch = {Offset{load_le<uint64_t>(value.data())}, load_le<int64_t>(value.data() + 8),
-                 load_le<uint32_t>(value.data() + 16), std::nullopt};
+                 load_le<uint32_t>(value.data() + 16), std::nullopt, std::nullopt};
+      if (value.size() >= kStretchValueBytes) stretch.lead_ms = load_le<int64_t>(value.data() + 24);
       if (const auto stored = load_le<uint32_t>(value.data() + 20)) stretch.records = stored - 1;
     }
     if (!page->more) return;
@@ -90,6 +92,9 @@ void TimeIndex::add(const GroupId& group, Log& log, const EntryView& entry) {
   if (const auto batch = decode_batch_header(entry.body);
       batch.ok() && entry.header.kind == EntryKind::kData) {
     stretch.max_timestamp_ms = std::max(stretch.max_timestamp_ms, batch->max_timestamp_ms);
+    const int64_t lead_ms = std::max<int64_t>(batch->max_timestamp_ms, 0) -
+                            std::max<int64_t>(entry.header.append_time_ms, 0);
+    if (stretch.lead_ms) stretch.lead_ms = std::max(*stretch.lead_ms, lead_ms);
   }
   if (std::exchange(log.last_unsaved, at->first) != at->first) unsaved_.insert({group, at->first});
 }
@@ -112,7 +117,9 @@ Offset TimeIndex::next_after(const GroupId& group, Offset offset) const {
 
 void TimeIndex::prune(const GroupId& group) {
   const Replica* replica = replicas_.find(group);
-  Offset start = replica ? replicas_.log_start(*replica) : Offset{UINT64_MAX};
+  // Records that are hidden but still stored keep their stretches, because their trim needs those.
+  Offset start =
+      replica ? first_kept(replica->stored->start, replica->stored->prefix) : Offset{UINT64_MAX};
   if (replica && replica->stored->start.has_remote())
     start = std::max(start, replica->stored->start.offset);
   auto& stretches = logs_.at(group).stretches;
@@ -137,7 +144,10 @@ void TimeIndex::save() {
       batch.erase(std::string(text_of(key)));
       continue;
     }
-    std::vector<uint8_t> value(kStretchValueBytes);
+    const auto lead_ms =
+        may_save_leads_ && may_save_leads_() ? found->second.lead_ms : std::nullopt;
+    std::vector<uint8_t> value(lead_ms ? kStretchValueBytes : kBytesWithoutLead);
+    if (lead_ms) store_le(value.data() + kBytesWithoutLead, *lead_ms);
     store_le(value.data(), found->second.end.value);
     store_le(value.data() + 8, found->second.max_timestamp_ms);
     store_le(value.data() + 16, static_cast<uint32_t>(found->second.bytes));

@@ -1,6 +1,7 @@
 // TimeIndex: the highest timestamp and the number of records in each stretch of each local log.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -30,6 +31,8 @@ class TimeIndex {
     int64_t max_timestamp_ms = INT64_MIN;
     uint64_t bytes = 0;
     std::optional<uint64_t> records = 0;  ///< nothing: an older version has saved it
+    /// The most by which a timestamp is after its append time. Nothing: as above.
+    std::optional<int64_t> lead_ms = INT64_MIN;
   };
 
   /// Loads the index. Waits for the disk.
@@ -43,6 +46,8 @@ class TimeIndex {
   void advanced(Uid uid) { grown_.push_back(uid); }
   /// Indexes new entries, drops stretches of deleted records, and saves the changes.
   void tick();
+  /// Version 0.5.0 cannot read a row with a lead, so that waits for feature level 24.
+  void save_leads_if(std::function<bool()> may_save) { may_save_leads_ = std::move(may_save); }
   /// Indexes a committed entry, unless a stretch has it already.
   void add(const GroupId& group, const EntryView& entry) { add(group, logs_[group], entry); }
   /// The stretch that holds `offset`, with its first offset.
@@ -70,6 +75,7 @@ class TimeIndex {
   std::map<GroupId, Log> logs_;
   std::vector<Uid> grown_;  ///< since the last tick, with repeats
   std::set<std::pair<GroupId, Offset>> unsaved_;
+  std::function<bool()> may_save_leads_;
   Time next_save_;
   Sweep<GroupId> pruning_;
 };

@@ -584,11 +584,10 @@ void Replicas::moved(Replica& replica) {
 
 Offset Replicas::log_start(const Replica& replica) const {
   const store::ReplicaState& state = *replica.stored;
-  Offset start = std::max(state.prefix ? state.prefix->start : state.start.first_readable(),
-                          replica.deleted_below);
+  Offset start = std::max(first_kept(state.start, state.prefix), replica.deleted_below);
   for (const store::WantedTrim& trim : state.trims) {
     if (trim.index > replica.commit) continue;
-    start = std::max(start, trim.prefix ? trim.prefix->start : trim.start.first_readable());
+    start = std::max(start, first_kept(trim.start, trim.prefix));
   }
   return start;
 }

@@ -34,10 +34,6 @@ TrimTraits traits_of_trim(TrimReason reason) {
   return {};
 }
 
-Offset first_kept(const store::LogStart& start, const store::SharedPrefix& prefix) {
-  return prefix ? prefix->start : start.first_readable();
-}
-
 }  // namespace
 
 void TrimGate::hold(Uid uid, Hold wanted) {
@@ -125,8 +121,12 @@ Result<void> TrimGate::propose(Replica& leader, const Proposal& proposal) {
     TRY(write_queue_snapshot_(leader));
   const Offset from = first_kept(log.start, log.prefix);
   const Offset to = first_kept(proposal.start, proposal.prefix);
+  store::LogStart start = proposal.start;
+  // A restore deletes only the markers that stand for the records which the original had lost.
+  if (proposal.reason != TrimReason::kRestore)
+    start.deleted = to > from ? times_below(leader, to) : log.start.deleted;
   TRY(replicas_.propose(leader, EntryKind::kTrim, 0,
-                        store::encode_trim_entry(proposal.start, proposal.prefix), 0));
+                        store::encode_trim_entry(start, proposal.prefix), 0));
   if (const char* why = traits_of_trim(proposal.reason).why; why != nullptr && to > from) {
     LOG(kInfo, "permanently deleting the oldest records of a partition", kv("why", why),
         kv("topic", leader.spec.topic_name), kv("partition", leader.spec.partition),

@@ -15,6 +15,11 @@ namespace strandlog::broker {
 class Replicas;
 struct Replica;
 
+/// The lowest offset that a log with this start and prefix holds.
+inline Offset first_kept(const store::LogStart& start, const store::SharedPrefix& prefix) {
+  return prefix ? prefix->start : start.first_readable();
+}
+
 enum class TrimReason : uint8_t {
   kRetention,
   kDiskBudget,
@@ -42,6 +47,7 @@ struct ExpiryRule {
 ///   may be the reason, the proposal's `aged_to` says how far age is.
 /// - At most one trim is pending, and it was planned for the start that it replaces.
 /// - The first readable offset never falls, except while a restore builds the log.
+/// - From feature level 24, a trim carries the times of all records that the log has lost.
 /// - The log keeps the configuration at its start, and a snapshot of its queues.
 class TrimGate {
  public:
@@ -93,6 +99,14 @@ class TrimGate {
   using TopicRule = std::function<ExpiryRule(const Replica&)>;
   void set_topic_rule(TopicRule rule) { topic_rule_ = std::move(rule); }
 
+  /// Of the records below `end`, including those that are deleted already. Nothing if there are
+  /// none, or if the log stores no such times.
+  std::optional<DeletedTimes> times_below(const Replica& replica, Offset end) const {
+    return find_times_ ? find_times_(replica, end) : std::nullopt;
+  }
+  using TimesFinder = std::function<std::optional<DeletedTimes>(const Replica&, Offset)>;
+  void set_times_finder(TimesFinder finder) { find_times_ = std::move(finder); }
+
   using QueueSnapshotWriter = std::function<Result<void>(Replica&)>;
   void set_queue_snapshot_writer(QueueSnapshotWriter writer) {
     write_queue_snapshot_ = std::move(writer);
@@ -113,6 +127,7 @@ class TrimGate {
   std::map<Uid, std::vector<Hold>> holds_;
   std::map<Uid, Time> delayed_since_;
   TopicRule topic_rule_;
+  TimesFinder find_times_;
   QueueSnapshotWriter write_queue_snapshot_;
 };
 

@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "base/quantity_text.h"
 #include "store/codec.h"
+#include "store/deleted_times_codec.h"
 
 namespace strandlog::store {
 namespace {
@@ -180,10 +181,11 @@ std::string PartitionPoint::encode() const {
   writer.varint(subscriptions.size());
   for (const Index id : subscriptions) writer.varint(id.value);
   if (!remote.empty()) writer.blob(remote.encode());
-  if (start_term != Term{} || start_chain != 0 || old_ms || !tail.empty()) {
+  if (start_term != Term{} || start_chain != 0 || old_ms || !tail.empty() || deleted) {
     if (remote.empty()) writer.blob({});
     put_extension(writer, *this);
   }
+  if (deleted) put_deleted_times(writer, *deleted);
   return std::string(text_of(writer.take()));
 }
 
@@ -198,6 +200,7 @@ Result<PartitionPoint> PartitionPoint::decode(std::string_view bytes) {
     if (one.remote.empty() || one.remote.end().offset < one.start_offset) return corrupt_point();
   }
   if (reader.left() > 0) get_extension(reader, one);
+  if (reader.left() > 0) one.deleted = get_deleted_times(reader);
   if (!reader.finished() || one.end < one.start_offset || one.end.value > kMaxNumber)
     return corrupt_point();
   return one;

@@ -1,6 +1,7 @@
 // RestorePoint: a consistent state of a cluster. Pure. See store/format.md, "Archive".
 #pragma once
 
+#include "base/deleted_times.h"
 #include "store/archive/remote_pages.h"
 
 namespace strandlog::store {
@@ -26,6 +27,7 @@ struct PartitionPoint {
   std::vector<LogObject> tail = {};  ///< slices of packs, which follow `head` without a gap
   /// It had no leader, so it has the state of this earlier time. 0: none is known, so it is empty.
   std::optional<int64_t> old_ms = {};
+  std::optional<DeletedTimes> deleted = {};  ///< from format 4: of those below `deleted_below`
   bool operator==(const PartitionPoint&) const = default;
 
   std::string folder() const { return log_folder(creation, group); }

@@ -5,6 +5,7 @@
 
 #include "base/mutant.h"
 #include "store/codec.h"
+#include "store/deleted_times_codec.h"
 #include "store/format/segment_format.h"
 
 namespace strandlog::store {
@@ -19,7 +20,8 @@ constexpr uint8_t kImageWithoutTrims = 1;  // … and such
 constexpr uint8_t kKindLog = 1;            // segment kinds; 2 is reserved for compacted ones
 constexpr uint8_t kLocationLocal = 1;      // segment locations; 2 is reserved for remote ones
 
-constexpr uint64_t kHasRemoteLog = uint64_t{1} << 63;  // in the offset of a log start
+constexpr uint64_t kHasRemoteLog = uint64_t{1} << 63;     // in the offset of a log start
+constexpr uint64_t kHasDeletedTimes = uint64_t{1} << 62;  // likewise
 
 Error malformed(const std::string& what) {
   return {Code::kCorruption, "journal: malformed " + what};
@@ -44,8 +46,10 @@ ReplicaSpec get_spec(FieldReader& r) {
 void put_start(FieldWriter& w, const LogStart& start) {
   w.id(start.index)
       .id(start.term)
-      .number<uint64_t>(start.offset.value | (start.remote ? kHasRemoteLog : 0));
+      .number<uint64_t>(start.offset.value | (start.remote ? kHasRemoteLog : 0) |
+                        (start.deleted ? kHasDeletedTimes : 0));
   w.number<uint64_t>(start.chain);
+  if (start.deleted) put_deleted_times(w, *start.deleted);
   if (start.remote) w.blob(start.remote->encode());
 }
 
@@ -55,6 +59,8 @@ LogStart get_start(FieldReader& r) {
   start.term = r.id<Term>();
   start.offset = r.id<Offset>();
   start.chain = r.number<uint64_t>();
+  if ((start.offset.value & kHasDeletedTimes) != 0) start.deleted = get_deleted_times(r);
+  start.offset.value &= ~kHasDeletedTimes;
   if ((start.offset.value & kHasRemoteLog) == 0) return start;
   start.offset.value &= ~kHasRemoteLog;
   if (auto remote = RemoteLog::decode(r.blob()); remote.ok()) {
@@ -223,6 +229,7 @@ uint64_t image_bytes_bound(const ReplicaState& state, size_t segments) {
                    kTransactionBytes * (transactions.open().size() + transactions.ended_count()) +
                    kListedBytes * (state.terms.size() + state.queue_entries.list.size());
   if (state.start.remote || state.prefix) bytes += bytes_bound(state.start, state.prefix);
+  if (state.start.deleted) bytes += kDeletedTimesBytes;
   for (const WantedTrim& trim : state.trims) bytes += bytes_bound(trim.start, trim.prefix);
   for (const KeptConfiguration& kept : state.configurations)
     bytes += kListedBytes + kept.value.size();
@@ -366,7 +373,7 @@ Result<std::pair<Offset, uint64_t>> decode_trim(ByteView payload) {
 }
 
 std::vector<uint8_t> encode_trim_item(const LogStart& start) {
-  if (start.remote) return encode_log_start(start);
+  if (start.remote || start.deleted) return encode_log_start(start);
   return encode_trim(start.offset, start.chain);
 }
 
@@ -374,7 +381,8 @@ Result<LogStart> decode_trim_item(Index index, Term term, ByteView payload) {
   if (const auto plain = decode_trim(payload); plain.ok())
     return LogStart{index, term, plain->first, plain->second};
   const auto start = decode_log_start(payload);
-  if (!start.ok() || !start->remote || start->index != index || start->term != term)
+  if (!start.ok() || !(start->remote || start->deleted) || start->index != index ||
+      start->term != term)
     return malformed("trim");
   return *start;
 }

@@ -87,6 +87,7 @@ TEST(Archive, RestorePointsDecodeOnlyUnchanged) {
       point.restored_from.emplace_back("s3://b");
       point.old_groups_ms = partition.old_ms = i % 4;
       partition.start_chain = random();
+      if (i % 2 == 0) partition.deleted = {static_cast<int64_t>(i), -1, i % 4 == 0};
       for (LogLink at = partition.head; random() % 4 != 0; at = partition.tail.back().last)
         partition.tail.push_back(
             {at, {at.index.plus(2), random()}, {i}, false, {i, random()}, {i, 7}});

@@ -126,13 +126,13 @@ void ModelledStore::truncate(uint64_t uid, uint64_t from) {
   replica.producers.cut(Index{from - 1});
 }
 
-void ModelledStore::trim(uint64_t uid, uint64_t to) {
+void ModelledStore::trim(uint64_t uid, uint64_t to, std::optional<DeletedTimes> deleted) {
   ModelReplica& replica = model.replicas[Uid{uid}];
   uint64_t dropped = to - replica.start.index.value;
   auto header = decode_entry_header(replica.entries[dropped - 1], replica.spec.group);
   ASSERT_TRUE(header.ok());
   if (!store_->may_trim()) return;
-  LogStart start{header->index, header->term, header->next_offset(), header->chain};
+  LogStart start{header->index, header->term, header->next_offset(), header->chain, {}, deleted};
   store_->trim(Uid{uid}, start);
   auto& entries = replica.entries;
   entries.erase(entries.begin(), entries.begin() + static_cast<ptrdiff_t>(dropped));

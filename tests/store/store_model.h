@@ -58,7 +58,7 @@ class ModelledStore {
   void hard_state(uint64_t uid, Term term, Uid vote);
   void truncate(uint64_t uid, uint64_t from);
   /// Trims to an entry of the log that is durable; nothing while a base image is being made.
-  void trim(uint64_t uid, uint64_t to);
+  void trim(uint64_t uid, uint64_t to, std::optional<DeletedTimes> deleted = {});
   /// Replaces the log by one that begins behind entry `at`.
   void install(uint64_t uid, uint64_t at, Term term, const std::string& configuration);
   void life(uint64_t uid, Life life);

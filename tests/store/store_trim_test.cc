@@ -274,6 +274,21 @@ TEST_F(StoreTrim, TheConfigurationOfATrimThatWaitsStaysHoweverManyFollow) {
   EXPECT_LE(state().configurations.size(), kKeptConfigurations);
 }
 
+TEST_F(StoreTrim, TheDeletedTimesSurviveInTheJournalAndInACheckpoint) {
+  fill(4);
+  const DeletedTimes deleted{1'000, 2'000, false};
+  tested_.trim(1, 2, deleted);
+  round();
+  for (int checkpoints = 0; checkpoints < 2; ++checkpoints) {
+    tested_.close();
+    ASSERT_TRUE(tested_.open(++starts_).ok());
+    EXPECT_EQ(state().start.index, Index{2});
+    EXPECT_EQ(state().start.deleted, deleted);
+    const uint64_t images = tested_.store().figures().checkpoints;
+    while (tested_.store().figures().checkpoints < images + 2) fill(100);
+  }
+}
+
 TEST_F(StoreTrim, ABaseImageTellsWhatATrimEntryAsksFor) {
   fill(4);
   LogStart wanted{Index{2}, Term{1}, *tested_.store().next_offset_at(Uid{1}, Index{2}), 0};

@@ -315,7 +315,9 @@ std::vector<Request> sample_requests() {
       BackupRequest{.action = BackupRequest::Action::kPlanRestore,
                     .archive_use = ArchiveUse::kRequired},
       BackupStepRequest{BackupStepRequest::Step::kWriteGroups, 1, "", 2, {sample_recovery_item()}},
-      sample_restored_state()};
+      sample_restored_state(),
+      QueueOffsetsRequest{
+          .queue = "q", .items = {{where(1), {5}}}, .resets = true, .skips_jobs = true}};
   std::vector<Request> out = {Request{}};
   for (RequestBody& body : bodies) out.push_back(request(std::move(body)));
   return out;
@@ -439,7 +441,9 @@ std::vector<Answer> sample_answers() {
       FoundAnswer{},
       FoundAnswer{FoundingState::kPrepared, address(1), document()},
       DoneAnswer{},
-      DoneAnswer{7, {8}}};
+      DoneAnswer{7, {8}},
+      ListOffsetsAnswer{
+          {{.where = where(0), .error = {}, .start = {5}, .end = {6}, .deleted = {{7, 8, true}}}}}};
   std::vector<Answer> out = {Answer{}};
   for (AnswerBody& body : bodies) out.push_back(answer(std::move(body)));
   Answer failed = answer({});

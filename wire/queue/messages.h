@@ -166,7 +166,7 @@ struct QueueOffsetsRequest {
   };
   std::string queue;
   std::vector<Item> items = {};
-  bool resets = false;  ///< first forgets all deliveries, and starts at `start`; only for brokers
+  bool resets = false;  ///< first forgets all deliveries, and starts at `start`
   uint64_t catalog_index = 0;
   Action action = Action::kNone;
   uint32_t max_jobs = 0;  ///< with kList: entries per item. All items get kMaxListedJobs together
@@ -177,6 +177,8 @@ struct QueueOffsetsRequest {
   uint64_t copied_by = 0;
   /// With `copied_by`: a state that is no copy yet stays too, if it is further than the new one.
   bool keeps_finished = false;
+  /// With `resets`, from a native client: `start` may lie after unfinished jobs.
+  bool skips_jobs = false;
   bool operator==(const QueueOffsetsRequest&) const = default;
 };
 
