@@ -239,6 +239,7 @@ strandlog_library(broker
     log/remote_reader.cc
     operations/catalog_changes.cc
     operations/group_operations.cc
+    operations/time_starts.cc
     operations/queue_operations.cc
     operations/settings_operations.cc
     partition/fence.cc
@@ -253,6 +254,7 @@ strandlog_library(broker
     partition/record_counts.cc
     partition/retention.cc
     partition/time_index.cc
+    partition/deletion_times.cc
     partition/time_lookups.cc
     queue/committed_states.cc
     queue/dead_jobs.cc

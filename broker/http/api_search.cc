@@ -4,6 +4,7 @@
 #include "broker/http/api.h"
 #include "broker/http/body.h"
 #include "broker/http/record_search.h"
+#include "broker/operations/time_starts.h"
 
 namespace strandlog::http {
 namespace {
@@ -22,14 +23,18 @@ Result<RecordFilter> filter_in(const Body& body) {
     ASSIGN(const auto text, body.text(name));
     if (text && !text->empty()) field->emplace(*text, is_exact);
   }
+  ASSIGN(const auto from_ms, body.number("from_time", 0, Body::kMaxNumber));
+  ASSIGN(const auto before_ms, body.number("to_time", 0, Body::kMaxNumber));
+  filter.times = {from_ms.value_or(INT64_MIN), before_ms.value_or(INT64_MAX)};
+  if (filter.times.is_swapped()) return Error{Code::kInvalidArgument, "from_time is after to_time"};
   return filter;
 }
 
-/// A list with at most one row per partition. Each row has `width` numbers, the partition first.
+/// A list with at most two rows per partition. Each row has `width` numbers, the partition first.
 Result<std::vector<std::vector<uint64_t>>> rows_in(const Body& body, const std::string& name,
                                                    size_t width, size_t partitions) {
   Error invalid{Code::kInvalidArgument, name + " is not from a search of this topic"};
-  if (body[name].size() > partitions) return invalid;
+  if (body[name].size() > 2 * partitions) return invalid;
   std::vector<std::vector<uint64_t>> rows;
   for (const Json& row : body[name]) {
     auto& numbers = rows.emplace_back();
@@ -52,30 +57,53 @@ Result<std::vector<SearchRange>> continued_ranges(const Body& body, const Metada
   return ranges;
 }
 
-/// Moves one `bound` of each range to the first record with at least that timestamp.
-Result<void> narrow_by_time(ClusterReader& cluster, const Metadata::Topic& topic, int64_t time_ms,
-                            uint64_t SearchRange::*bound, std::vector<SearchRange>& ranges) {
+/// Where the ranges' logs reach that timestamp. Only for a start does it look for deleted records.
+Result<broker::TimeStarts> find_time(ClusterReader& cluster, const Metadata::Topic& topic,
+                                     int64_t time_ms, bool is_start,
+                                     const std::vector<SearchRange>& ranges) {
   constexpr size_t kPartitionsPerRequest = 256;
-  wire::OffsetsForTimesRequest request;
-  std::vector<SearchRange*> asked;
-  for (SearchRange& range : ranges) {
-    if (range.from >= range.to) continue;
-    request.items.push_back({{topic.id, range.partition}, time_ms});
-    asked.push_back(&range);
+  broker::TimeStarts all;
+  for (size_t first = 0; first < ranges.size(); first += kPartitionsPerRequest) {
+    std::vector<wire::TopicPartition> partitions;
+    for (size_t i = first; i < std::min(first + kPartitionsPerRequest, ranges.size()); ++i)
+      partitions.push_back({topic.id, ranges[i].partition});
+    broker::TimeStarts found;
+    if (is_start) {
+      ASSIGN(found, cluster.run<broker::TimeStarts>(
+                        [=](const broker::Router& router, const broker::RouteLimits& limits) {
+                          return find_time_starts(router, partitions, time_ms, limits);
+                        }));
+    } else {
+      ASSIGN(found.offsets,
+             cluster.run<std::vector<Offset>>(
+                 [=](const broker::Router& router, const broker::RouteLimits& limits) {
+                   return find_timestamp(router, partitions, time_ms, limits);
+                 }));
+    }
+    std::ranges::copy(found.offsets, std::back_inserter(all.offsets));
+    std::ranges::copy(found.after_deleted, std::back_inserter(all.after_deleted));
   }
-  const auto found =
-      cluster.ask_leaders<wire::OffsetsForTimesAnswer>(request, true, kPartitionsPerRequest);
-  for (size_t i = 0; i < asked.size(); ++i) {
-    if (found[i].error) return broker::to_error(*found[i].error);
-    asked[i]->*bound = std::clamp(found[i].offset.value, asked[i]->from, asked[i]->to);
-  }
-  return {};
+  return all;
 }
 
-/// Adds `ends` and `unavailable` to the response.
+/// Timestamps can be out of order, so the offsets after the first later one must be searched too.
+/// They get a range of their own, which comes last, because it seldom has a match.
+void split_at_end(const std::vector<Offset>& offsets, int64_t before_ms,
+                  std::vector<SearchRange>& ranges) {
+  for (size_t i = 0; i < offsets.size(); ++i) {
+    SearchRange later = ranges[i];
+    later.from = ranges[i].to = std::clamp(offsets[i].value, later.from, later.to);
+    later.timestamp_ms = 0;
+    later.window = kFirstSearchWindow;
+    ranges[i].timestamp_ms = std::max<int64_t>(before_ms - 1, 0);
+    if (later.from < later.to) ranges.push_back(later);
+  }
+}
+
+/// Adds `ends`, `unavailable` and `deleted` to the response.
 Result<std::vector<SearchRange>> first_ranges(const Body& body, ClusterReader& cluster,
-                                              const Metadata::Topic& topic, uint64_t window,
-                                              Json& response) {
+                                              const Metadata::Topic& topic, const TimeWindow& times,
+                                              uint64_t window, Json& response) {
   ASSIGN(const auto only, body.number("partition", 0, std::ssize(topic.partitions) - 1));
   ASSIGN(const auto since, rows_in(body, "since", 2, topic.partitions.size()));
   std::map<uint64_t, uint64_t> seen;
@@ -99,10 +127,17 @@ Result<std::vector<SearchRange>> first_ranges(const Body& body, ClusterReader& c
     }
     ends.push_back({where.partition, end});
   }
-  for (const auto& [name, bound] :
-       {std::pair("from_time", &SearchRange::from), std::pair("to_time", &SearchRange::to)}) {
-    ASSIGN(const auto time_ms, body.number(name, 0, Body::kMaxNumber));
-    if (time_ms) TRY(narrow_by_time(cluster, topic, *time_ms, bound, ranges));
+  if (times.has_start()) {
+    ASSIGN(const auto found, find_time(cluster, topic, times.from_ms, since.empty(), ranges));
+    if (since.empty()) response["deleted"] = Json::array();
+    for (const wire::TopicPartition& where : found.after_deleted)
+      response["deleted"].push_back(where.partition);
+    for (size_t i = 0; i < ranges.size(); ++i)
+      ranges[i].from = std::clamp(found.offsets[i].value, ranges[i].from, ranges[i].to);
+  }
+  if (times.has_end()) {
+    ASSIGN(const auto found, find_time(cluster, topic, times.before_ms, false, ranges));
+    split_at_end(found.offsets, times.before_ms, ranges);
   }
   response["ends"] = std::move(ends);
   response["unavailable"] = std::move(unavailable);
@@ -134,7 +169,7 @@ Result<Json> post_search(ClusterReader& cluster, decoding::RecordDecoder* decode
   const uint64_t window =
       filter.is_empty() ? limit / topic.partitions.size() + 1 : kFirstSearchWindow;
   ASSIGN(const auto ranges, body["cursor"].is_null()
-                                ? first_ranges(body, cluster, topic, window, response)
+                                ? first_ranges(body, cluster, topic, filter.times, window, response)
                                 : continued_ranges(body, topic));
   ASSIGN(auto step, RecordSearch(cluster, decoder, topic, filter, limit).step(ranges));
   Json cursor;

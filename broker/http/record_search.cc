@@ -48,6 +48,7 @@ Result<void> RecordSearch::read_window(Partition& partition) {
     const int64_t timestamp_ms = std::clamp<int64_t>(record.timestamp_ms, 0, Body::kMaxNumber);
     if (!oldest_ms) oldest_ms = timestamp_ms;
     is_late = decoder_ && Gateway::Clock::now() - began >= kMaxReadTime;
+    if (!filter_.times.contains(record.timestamp_ms)) return;
     ShownRecord shown(record, topic_.name, decoder_);
     if (!filter_.matches(shown)) {
       for (const NullableField* field : {&shown.key, &shown.value}) {
@@ -64,10 +65,11 @@ Result<void> RecordSearch::read_window(Partition& partition) {
   RecordReader reader(
       cluster_, topic_.id, topic_.partitions.at(range.partition), first,
       {wants, on_record, [&](const Json& note) { unreadable += note.count("error"); }});
+  const bool is_browsing = filter_.is_empty() && !filter_.times.is_late(range.timestamp_ms);
   int fetches = 0;
   bool is_too_large = false;
   for (; wants(reader.next()) && fetches < kMaxFetchesPerWindow && !is_too_large; ++fetches) {
-    const auto fetched = reader.fetch(filter_.is_empty() ? kBrowseFetchBytes : kSearchFetchBytes);
+    const auto fetched = reader.fetch(is_browsing ? kBrowseFetchBytes : kSearchFetchBytes);
     is_too_large = !fetched.ok() && fetched.error().code == Code::kTooLarge;
     if (!fetched.ok() && !is_too_large) return fetched.error();
   }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/time_window.h"
 #include "broker/http/record_reader.h"
 #include "broker/http/shown_record.h"
 
@@ -13,7 +14,9 @@ namespace strandlog::http {
 
 struct RecordFilter {
   std::optional<decoding::FieldMatcher> key, value, header_key, header_value;
+  TimeWindow times;
 
+  /// The times do not count.
   bool is_empty() const { return !key && !value && !header_key && !header_value; }
   bool matches(ShownRecord& shown) const;
 };

@@ -1,5 +1,7 @@
 #include "broker/operations/group_operations.h"
 
+#include "broker/operations/time_starts.h"
+
 namespace strandlog::broker {
 namespace {
 
@@ -8,16 +10,15 @@ using Committed = std::map<wire::TopicPartition, Offset>;
 
 Async<NewOffsets> offsets_at_time(const Router& router, const OffsetReset& reset,
                                   RouteLimits limits) {
-  wire::OffsetsForTimesRequest request;
-  for (const wire::TopicPartition& where : reset.partitions)
-    request.items.push_back({where, *reset.time_ms});
-  auto asking = router.ask_leaders<wire::OffsetsForTimesAnswer>(std::move(request), limits);
-  const auto items = co_await asking;
+  AWAIT_ASSIGN(const TimeStarts starts,
+               find_time_starts(router, reset.partitions, *reset.time_ms, limits));
+  if (!starts.after_deleted.empty())
+    co_return Error{Code::kOutOfRange,
+                    "retention or a trim may have deleted records from that time on: choose a "
+                    "later time, or the start"};
   NewOffsets offsets;
-  for (const auto& item : items) {
-    if (item.error) co_return to_error(*item.error);
-    offsets.push_back({item.where, item.offset});
-  }
+  for (size_t i = 0; i < starts.offsets.size(); ++i)
+    offsets.push_back({reset.partitions[i], starts.offsets[i]});
   co_return offsets;
 }
 

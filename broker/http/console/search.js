@@ -19,7 +19,7 @@ class Matches {
   #records = [];
   #ends;    // where the tail continues
   #cursor;  // where the search continues: undefined before it begins, and null after its end
-  #searched = 0; #remaining = 0; #unreadable = 0; #unavailable = []; #decodeError;
+  #searched = 0; #remaining = 0; #unreadable = 0; #unavailable = []; #deleted = []; #decodeError;
   #hasDropped = false;
   #run = null;  // the search or the tail: only one runs at a time
 
@@ -86,9 +86,11 @@ class Matches {
     if ((this.#topicId ??= step.id) !== step.id) throw new Error("the topic was deleted and created again: search again");
     this.#unreadable += step.unreadable;
     this.#unavailable = step.unavailable ?? this.#unavailable;
+    this.#deleted = step.deleted ?? this.#deleted;
     this.#decodeError ??= step.decode_error;
     this.#problem.textContent = [
       this.#unavailable.length && `Partitions without a leader were not read: ${this.#unavailable.join(", ")}.`,
+      this.#deleted.length && `Partitions that have deleted records of this time range: ${this.#deleted.join(", ")}.`,
       this.#unreadable && `${count(this.#unreadable)} ranges could not be read through this broker.`,
       this.#decodeError && `Some records were searched only as bytes: ${this.#decodeError}.`,
     ].filter(Boolean).join(" ");
