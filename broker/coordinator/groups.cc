@@ -446,6 +446,7 @@ void Groups::forget_if_unused(Replica& replica, Partition& partition, const std:
       !is_old || partition.classic.contains(name) || partition.live[name].proposed != Index{})
     return;
   if (is_redrive_group(catalog_, name)) return;  // the next redrive would repeat finished jobs
+  if (name.starts_with(wire::kReplayGroupPrefix)) return;  // its next run would copy all again
   auto proposed = propose(replica, wire::groups::Forget{name, group.used_ms});
   if (proposed.ok()) partition.live[name].proposed = *proposed;
 }

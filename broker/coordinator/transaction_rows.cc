@@ -11,9 +11,6 @@ constexpr const char* kTransactionRows = "t";
 constexpr const char* kPendingOffsetRows = "p";
 // A verified commit arrives within its deadline, which is far shorter.
 constexpr int64_t kRememberEndedMs = 900'000;
-// A producer's pending offsets must fit one row of the state store.
-constexpr size_t kMaxPendingBytes = 900u << 10;
-constexpr size_t kPendingOffsetBytes = 80;  // without the metadata
 
 bool is_forgotten(const wire::PendingOffsets& pending, int64_t now_ms) {
   return pending.ended_ms != 0 && now_ms - pending.ended_ms > kRememberEndedMs;
@@ -92,8 +89,9 @@ bool TransactionRows::add_offsets(const wire::groups::Commit& commit, int64_t no
     merged[offset.where] = {offset.where, offset.offset, offset.metadata,
                             std::max(now_ms, latest + 1), offset.leader_epoch};
   size_t bytes = 0;
-  for (const auto& [where, offset] : merged) bytes += kPendingOffsetBytes + offset.metadata.size();
-  if (bytes > kMaxPendingBytes) return false;
+  for (const auto& [where, offset] : merged)
+    bytes += wire::kPendingOffsetBytes + offset.metadata.size();
+  if (bytes > wire::kMaxPendingBytes) return false;
   pending.offsets.clear();
   for (auto& [where, offset] : merged) pending.offsets.push_back(std::move(offset));
   changed_offsets_.insert(key);

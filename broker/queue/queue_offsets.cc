@@ -11,7 +11,7 @@ namespace {
 Offset coming_log_start(const Replicas& replicas, const Replica& replica) {
   Offset start = replicas.log_start(replica);
   for (const store::WantedTrim& trim : replica.stored->trims)
-    start = std::max(start, trim.prefix ? trim.prefix->start : trim.start.first_readable());
+    start = std::max(start, first_kept(trim.start, trim.prefix));
   return start;
 }
 
@@ -43,6 +43,19 @@ Result<QueueReader*> take_copy(QueueContext& context, const QueuePartitions::Led
   return &led.queues->replace(*led.replica, request.queue, {reader.id(), std::move(state)});
 }
 
+// A job that is in flight could otherwise run twice at once, or beside a later job of its key.
+Result<void> check_rewind(QueueReader& reader, Offset start, bool skips_jobs) {
+  const auto counts = reader.counts();
+  if (!counts) return Error{Code::kBusy, "its jobs are being counted"};
+  if (counts->in_flight > 0)
+    return Error{Code::kConflict, "it has jobs in flight: stop the queue's workers first"};
+  const Offset unfinished = reader.window().state().first_unfinished();
+  if (start <= unfinished || counts->unfinished() == 0 || skips_jobs) return {};
+  return Error{Code::kConflict, "the job at offset " + std::to_string(unfinished.value) +
+                                    " is unfinished, and a start at " +
+                                    std::to_string(start.value) + " would skip it"};
+}
+
 }  // namespace
 
 Result<void> QueueOffsets::check(const ReplyTo& to,
@@ -50,8 +63,6 @@ Result<void> QueueOffsets::check(const ReplyTo& to,
   using Action = wire::QueueOffsetsRequest::Action;
   if (request.items.size() > wire::kMaxQueueItems)
     return Error{Code::kTooLarge, "a request can name at most 4096 partitions of a queue"};
-  if (request.resets && !to.principal.is_via_broker)
-    return Error{Code::kDenied, "only a queue's coordinator can reset its offsets"};
   if ((request.exports || request.copied_by != 0) && to.principal.kind != Principal::Kind::kBroker)
     return Error{Code::kDenied, "only a link can copy the state of a queue"};
   if (request.resets && request.action != Action::kNone)
@@ -135,8 +146,14 @@ void QueueOffsets::begin(Pending& pending, size_t item) {
   auto reader = led.queues->open(*led.replica, request.queue, request.catalog_index);
   if (reader.ok() && request.resets) {
     const Offset start = request.items[item].start;
+    // A broker has asked the coordinator about workers, and follows Kafka's rules.
+    const Result<void> allowed = pending.to.principal.is_via_broker
+                                     ? Result<void>()
+                                     : check_rewind(**reader, start, request.skips_jobs);
     if (start > led.replica->high_watermark) {
       reader = Error{Code::kOutOfRange, "the offset is after the log end offset"};
+    } else if (!allowed.ok()) {
+      reader = allowed.error();
     } else {
       reader = &led.queues->reset(*led.replica, request.queue, start);
     }
