@@ -25,6 +25,7 @@ strandlog_library(client_core
     consumer/run_reader.cc
     consumer/start_finder.cc
     consumer/topic_patterns.cc
+    consumer_bounds.cc
     consumer_close.cc
     consumer_group.cc
     lookup/coordinator.cc
@@ -47,6 +48,14 @@ strandlog_library(client_core
     queue/held_jobs.cc
     queue/queue_watch.cc
     queue_consumer.cc
+    replay.cc
+    replay/bound_finder.cc
+    replay/range_reader.cc
+    replay/record_copier.cc
+    replay/record_counting.cc
+    replay/replay_planner.cc
+    replay/replay_run.cc
+    replay/saved_position.cc
     rpc/any_broker.cc
     rpc/error.cc
     rpc/port.cc

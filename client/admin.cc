@@ -116,6 +116,10 @@ Result<void> Admin::forget_expired_jobs(const std::string& queue,
   if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).forget_expired_jobs(queue, expired);
 }
+Result<QueueDescription> Admin::rewind_queue(const QueueRewind& rewind) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
+  return AdminCore(impl_->runtime, timeouts(impl_->config)).rewind_queue(rewind);
+}
 Result<uint64_t> Admin::purge_queue(const std::string& name) {
   if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).purge_queue(name, false);

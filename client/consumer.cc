@@ -5,6 +5,7 @@
 #include "client/lookup/offset_lookup.h"
 #include "client/rpc/error.h"
 #include "client/rpc/settings.h"
+#include "client/runtime/topic_ids.h"
 
 namespace strandlog::client {
 namespace {
@@ -43,16 +44,6 @@ void Consumer::Impl::want_topics(const std::map<TopicPartition, Position>& posit
   });
 }
 
-Result<void> Consumer::Impl::check_exists(const TopicPartition& where) {
-  if (where.partition < 0) {
-    return public_error(strandlog::Code::kInvalidArgument,
-                        "partition " + std::to_string(where.partition) + " is negative");
-  }
-  auto route = runtime().lookup(where, client_->config.request_timeout.count());
-  if (!route.ok()) return route.error();
-  return {};
-}
-
 Result<std::map<TopicPartition, Ends>> Consumer::Impl::ends(
     const std::vector<TopicPartition>& partitions, bool passes_transactions) {
   const int64_t timeout_ms = client_->config.request_timeout.count();
@@ -61,10 +52,9 @@ Result<std::map<TopicPartition, Ends>> Consumer::Impl::ends(
         runtime(), partitions, timeout_ms,
         passes_transactions ? IsolationLevel::kReadUncommitted : config_.isolation_level);
   std::map<TopicPartition, TopicId> topics;
+  TopicIds ids(runtime(), timeout_ms);
   for (const TopicPartition& where : partitions) {
-    auto route = runtime().lookup(where, timeout_ms);
-    if (!route.ok()) return route.error();
-    topics[where] = route->id;
+    ASSIGN(topics[where], ids.of(where));
   }
   return look_up_copies(runtime(), config_.copy_at, topics, timeout_ms);
 }
@@ -76,8 +66,9 @@ Result<std::map<TopicPartition, int64_t>> Consumer::Impl::resolve(
   std::map<TopicPartition, int64_t> times, record_times;
   std::vector<TopicPartition> unknown;
   want_topics(positions, kFreshRouteMs);
+  TopicIds ids(runtime(), timeout_ms);
   for (const auto& [where, position] : positions) {
-    if (auto exists = check_exists(where); !exists.ok()) return exists.error();
+    TRY(ids.check(where));
     if (position.kind == Position::Kind::kTime) {
       times[where] = position.offset;
     } else if (position.kind == Position::Kind::kRecordTime) {
@@ -120,7 +111,8 @@ Result<std::map<TopicPartition, int64_t>> Consumer::Impl::resolve(
 // Other positions are of the topic that has the name now.
 Result<std::map<TopicPartition, TopicId>> Consumer::Impl::topics_of(
     const std::map<TopicPartition, Position>& positions, int64_t age_ms) {
-  const Time since = runtime().now().plus_ms(-age_ms);
+  TopicIds ids(runtime(), client_->config.request_timeout.count(),
+               runtime().now().plus_ms(-age_ms));
   std::map<TopicPartition, TopicId> topics;
   want_topics(positions, age_ms);
   for (const auto& [where, position] : positions) {
@@ -129,9 +121,7 @@ Result<std::map<TopicPartition, TopicId>> Consumer::Impl::topics_of(
     if (is_read && position.kind == Position::Kind::kOffset) {
       topics[where] = read->second.topic;
     } else if (where.partition >= 0) {  // resolve() refuses the others
-      auto route = runtime().lookup(where, client_->config.request_timeout.count(), since);
-      if (!route.ok()) return route.error();
-      topics[where] = route->id;
+      ASSIGN(topics[where], ids.of(where));
     }
   }
   return topics;
@@ -269,6 +259,7 @@ bool Consumer::Impl::next_run() {
     // What was fetched for an earlier position holds no memory any more once it is dropped here.
     if (!is_current(run->where, run->generation)) continue;
     reader_.emplace(std::move(*run), config_.max_unpacked_batch_bytes);
+    if (gives_batches_) reader_->give_whole_batches();
     return true;
   }
 }
@@ -469,10 +460,12 @@ Result<std::map<TopicPartition, ConsumerStatistics>> Consumer::statistics() {
 void Consumer::wake() noexcept { impl_->wake(); }
 int Consumer::fd() { return impl_->fd(); }
 void Consumer::commit_async(std::function<void(Result<void>)> done) {
-  const auto begun = impl_->alone([&]() -> Result<void> {
-    impl_->commit_async(done);
-    return {};
-  });
+  const auto begun = impl_->alone([&] { return impl_->commit_async(impl_->positions(), done); });
+  if (!begun.ok() && done) done(begun);
+}
+void Consumer::commit_async(const std::map<TopicPartition, int64_t>& offsets,
+                            std::function<void(Result<void>)> done) {
+  const auto begun = impl_->alone([&] { return impl_->commit_async(offsets, done); });
   if (!begun.ok() && done) done(begun);
 }
 

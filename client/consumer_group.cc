@@ -4,6 +4,7 @@
 #include "client/consumer_impl.h"
 #include "client/lookup/coordinator.h"
 #include "client/rpc/error.h"
+#include "client/runtime/topic_ids.h"
 
 namespace strandlog::client {
 namespace {
@@ -20,6 +21,16 @@ std::set<TopicPartition> without(std::set<TopicPartition> all,
                                  const std::set<TopicPartition>& some) {
   for (const TopicPartition& where : some) all.erase(where);
   return all;
+}
+
+Result<void> check_not_negative(const std::map<TopicPartition, int64_t>& offsets) {
+  for (const auto& [where, offset] : offsets) {
+    if (offset >= 0) continue;
+    return public_error(strandlog::Code::kInvalidArgument,
+                        "offset " + std::to_string(offset) + " of " + where.topic + "/" +
+                            std::to_string(where.partition) + " is negative");
+  }
+  return {};
 }
 
 }  // namespace
@@ -307,16 +318,12 @@ Result<void> Consumer::Impl::commit(const std::map<TopicPartition, int64_t>& off
                         "commit() cannot be called from a callback: it would deadlock");
   }
   if (offsets.empty()) return {};
-  for (const auto& [where, offset] : offsets) {
-    if (offset >= 0) continue;
-    return public_error(strandlog::Code::kInvalidArgument,
-                        "offset " + std::to_string(offset) + " of " + where.topic + "/" +
-                            std::to_string(where.partition) + " is negative");
-  }
+  TRY(check_not_negative(offsets));
   processed(offsets);
+  TopicIds ids(runtime(), client_->config.request_timeout.count());
   for (const auto& [where, offset] : offsets) {
     if (assigned_.contains(where)) continue;  // it was there
-    auto exists = check_exists(where);
+    auto exists = ids.check(where);
     // Interrupted, it is on its way all the same.
     if (!exists.ok() && exists.error().code != Code::kInterrupted) return exists;
   }
@@ -345,10 +352,13 @@ void Consumer::Impl::processed(const std::map<TopicPartition, int64_t>& offsets)
   }
 }
 
-void Consumer::Impl::commit_async(std::function<void(Result<void>)> done) {
-  processed(positions());
+Result<void> Consumer::Impl::commit_async(const std::map<TopicPartition, int64_t>& offsets,
+                                          std::function<void(Result<void>)> done) {
+  TRY(check_not_negative(offsets));
+  processed(offsets);
   post_commit(
-      positions(), done ? std::move(done) : [](const Result<void>&) {});
+      offsets, done ? std::move(done) : [](const Result<void>&) {});
+  return {};
 }
 
 // A member commits to the topics that it was given. Others go by names, which may be those of new

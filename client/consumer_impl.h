@@ -49,7 +49,8 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   Result<void> subscribe(const std::vector<std::string>& topics, GroupListener* listener);
   std::vector<TopicPartition> assignment() const;
   Result<void> commit(const std::map<TopicPartition, int64_t>& offsets);
-  void commit_async(std::function<void(Result<void>)> done);
+  Result<void> commit_async(const std::map<TopicPartition, int64_t>& offsets,
+                            std::function<void(Result<void>)> done);
   std::map<TopicPartition, int64_t> positions() const;
   /// What is committed without a word of the application.
   std::map<TopicPartition, int64_t> proven_positions() const;
@@ -85,6 +86,12 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
     wake();
   }
   int fd();
+  /// See whole_batch.h.
+  void give_whole_batches() { gives_batches_ = true; }
+  /// Gives `use` a BoundFinder for these partitions, with this consumer's configuration.
+  template <class Use>
+  Result<std::map<TopicPartition, int64_t>> with_finder(
+      const std::vector<TopicPartition>& partitions, Use use);
 
   void deliver(FetchedRun run) override {
     tell([&] { runs_.push_back(std::move(run)); });
@@ -153,7 +160,6 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   void want_topics(const std::map<TopicPartition, Position>& positions, int64_t age_ms);
   Result<std::map<TopicPartition, TopicId>> topics_of(
       const std::map<TopicPartition, Position>& positions, int64_t age_ms);
-  Result<void> check_exists(const TopicPartition& where);
   bool next_run();
   void take_troubles(Polled& out);
   void tell_event(ConsumerEvent event, Polled& out);
@@ -185,6 +191,7 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   std::set<std::string> told_gone_;              ///< topics
   std::map<std::string, size_t> subscribed_to_;  ///< and how many partitions they had then
   bool is_polling_ = false;
+  bool gives_batches_ = false;
   std::atomic<bool> is_closed_ = false;
   size_t last_poll_records_ = 0;  ///< the next poll reserves as many
   /// Where the last poll() began in what it gave: that may not be processed yet.

@@ -71,6 +71,8 @@ int64_t new_fence_id(Random& random) {
 Producer::Impl::~Impl() {
   constexpr milliseconds kDestructorPatience{5000};
   const uint64_t failed_before = totals().failed;
+  // Each record completes within its delivery timeout. An open transaction is aborted anyway.
+  if (config_.transactional_id.empty()) (void)flush(config_.delivery_timeout).ok();
   (void)close(kDestructorPatience);
   const uint64_t failed = totals().failed - failed_before;
   if (failed == 0 || !config_.transactional_id.empty() || runtime().interrupted()) return;
@@ -89,22 +91,10 @@ void Producer::Impl::start_core() {
   });
 }
 
-Result<void> Producer::Impl::send(const Record& record, Callback done, bool may_wait) {
-  if (runtime().is_forked()) return forked_error();
-  auto sent = enqueue(record, done,
-                      may_wait && config_.max_block.count() > 0 && !runtime().on_own_thread());
-  if (sent.ok() || sent.error().code == Code::kBusy) return sent;
-  // A transaction must not commit without the record.
-  gate_.with([&] {
-    if (phase_ == Phase::kOpen) phase_ = Phase::kMustAbort;
-  });
-  return sent;
-}
-
-Result<void> Producer::Impl::enqueue(const Record& record, Callback& done, bool may_wait) {
+template <class Append>
+Result<void> Producer::Impl::enqueue(const Record& record, bool may_wait, Append append) {
   Time now = runtime().now();
   Time deadline = now.plus_ms(may_wait ? config_.max_block.count() : 0);
-  int64_t wall_ms = record.timestamp_ms ? 0 : runtime().wall_ms();
   while (true) {
     Error refusal;
     uint64_t seen = 0;
@@ -117,13 +107,7 @@ Result<void> Producer::Impl::enqueue(const Record& record, Callback& done, bool 
         refusal = wrong_phase("send()", phase_);
         return Accumulator::Verdict::kRefused;
       }
-      using enum Accumulator::Verdict;
-      if (!held_.contains(record.topic)) {  // otherwise it would overtake
-        const auto appended = accumulator_.append(now, wall_ms, record, done, refusal);
-        if (may_wait || (appended != kUnknownTopic && appended != kUnknownPartition))
-          return appended;
-      }
-      return hold(now, record, done, refusal);
+      return append(now, refusal);
     });
     if (closed) return public_error(strandlog::Code::kClosed, "the producer is closed");
     switch (verdict) {
@@ -149,6 +133,32 @@ Result<void> Producer::Impl::enqueue(const Record& record, Callback& done, bool 
     }
     now = runtime().now();
   }
+}
+
+Result<void> Producer::Impl::send(const Record& record, Callback done, bool may_wait) {
+  if (runtime().is_forked()) return forked_error();
+  may_wait = may_wait && config_.max_block.count() > 0 && !runtime().on_own_thread();
+  const int64_t wall_ms = record.timestamp_ms ? 0 : runtime().wall_ms();
+  auto sent = enqueue(record, may_wait, [&](Time now, Error& refusal) {
+    using enum Accumulator::Verdict;
+    if (!held_.contains(record.topic)) {  // otherwise it would overtake
+      const auto appended = accumulator_.append(now, wall_ms, record, done, refusal);
+      if (may_wait || (appended != kUnknownTopic && appended != kUnknownPartition)) return appended;
+    }
+    return hold(now, record, done, refusal);
+  });
+  if (sent.ok() || sent.error().code == Code::kBusy) return sent;
+  // A transaction must not commit without the record.
+  gate_.with([&] {
+    if (phase_ == Phase::kOpen) phase_ = Phase::kMustAbort;
+  });
+  return sent;
+}
+
+Result<void> Producer::Impl::send_stored(Record& batch, std::vector<Callback>& done) {
+  return enqueue(batch, true, [&](Time now, Error& refusal) {
+    return accumulator_.append_stored(now, batch, done, refusal);
+  });
 }
 
 Result<void> Producer::Impl::learn_topic(const Record& record, Time deadline) {

@@ -20,6 +20,8 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
   ~Impl() override;
 
   Result<void> send(const Record& record, Callback done, bool may_wait = true);
+  /// See Accumulator::append_stored(). It waits as send() does.
+  Result<void> send_stored(Record& batch, std::vector<Callback>& done);
   Result<Ack> send_sync(const Record& record);
   Result<void> flush(milliseconds patience);
   Result<Totals> close(milliseconds patience);
@@ -74,7 +76,9 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
   bool has_written() { return has_offsets_ || totals().records != records_before_; }
   void start_core();
   Runtime& runtime() { return client_->runtime; }
-  Result<void> enqueue(const Record& record, Callback& done, bool may_wait);
+  /// `append` runs under the lock, and is called again after a wait.
+  template <class Append>
+  Result<void> enqueue(const Record& record, bool may_wait, Append append);
   Result<void> learn_topic(const Record& record, Time deadline);
   Result<void> await_room(uint64_t seen, Time deadline);
   uint64_t let_all_leave();

@@ -4,6 +4,7 @@
 
 #include "client/producer_impl.h"
 #include "client/rpc/error.h"
+#include "client/runtime/topic_ids.h"
 
 namespace strandlog::client {
 
@@ -66,14 +67,15 @@ Result<void> Producer::Impl::send_offsets(const std::map<TopicPartition, int64_t
   if (auto allowed = require("send_offsets()", {Phase::kOpen}); !allowed.ok()) return allowed;
   const Time deadline = runtime().deadline_after(config_.max_block);
   std::vector<wire::CommittedOffset> items;
+  TopicIds ids(runtime(), left_ms(deadline));
   for (const auto& [where, offset] : offsets) {
     if (offset < 0 || where.partition < 0)
       return fail_transaction(
           public_error(strandlog::Code::kInvalidArgument,
                        "an offset or a partition of " + where.topic + " is negative"));
-    const auto route = runtime().lookup(where, left_ms(deadline));
-    if (!route.ok()) return fail_transaction(route.error());
-    items.push_back({{route->id, static_cast<uint32_t>(where.partition)},
+    const auto topic = ids.of(where);
+    if (!topic.ok()) return fail_transaction(topic.error());
+    items.push_back({{*topic, static_cast<uint32_t>(where.partition)},
                      Offset{static_cast<uint64_t>(offset)},
                      group.offset_metadata});
   }

@@ -1,13 +1,10 @@
 // Prints what a topic took between two times: 08_replay HOST:PORT TOPIC FROM TO
-// Times are seconds since 1970, or, below 0, before now.
+// Times are seconds since 1970, or, below 0, before now. It fails unless it has printed all of it.
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
-#include <map>
 
-#include "strandlog/admin.h"
-#include "strandlog/client.h"
-#include "strandlog/consumer.h"
+#include "strandlog/replay.h"
 
 using namespace strandlog::client;
 
@@ -18,12 +15,18 @@ int fail(const Error& error) {
   return 1;
 }
 
-Position time_of(const char* text) {
+Bound time_of(const char* text) {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   const long long ms = static_cast<long long>(std::atof(text) * 1000);
-  return Position::at_time(ms >= 0 ? ms
-                                   : std::chrono::duration_cast<milliseconds>(now).count() + ms);
+  return Bound::at_time(ms >= 0 ? ms : std::chrono::duration_cast<milliseconds>(now).count() + ms);
 }
+
+class Printer : public ReplayListener {
+  Result<void> on_record(const ConsumedRecord& record) override {
+    std::printf("%s\n", record.value.value_or("").c_str());
+    return {};
+  }
+};
 
 }  // namespace
 
@@ -32,38 +35,19 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: %s HOST:PORT TOPIC FROM TO\n", argv[0]);
     return 2;
   }
-  ClientConfig config;
-  config.servers = {argv[1]};
-  Result<Client> client = Client::connect(config);
+  Result<Client> client = Client::connect({.servers = {argv[1]}});
   if (!client.ok()) return fail(client.error());
-  Result<TopicDescription> topic = client->admin().describe_topic(argv[2]);
-  if (!topic.ok()) return fail(topic.error());
-  Result<Consumer> consumer = client->consumer({});
-  if (!consumer.ok()) return fail(consumer.error());
 
-  std::map<TopicPartition, Position> from, to;
-  for (const PartitionDescription& one : topic->partitions) {
-    from[{topic->name, one.partition}] = time_of(argv[3]);
-    to[{topic->name, one.partition}] = time_of(argv[4]);
-  }
-  // An index of times finds the offsets: nothing before them is read.
-  auto ends = consumer->offsets(to);
-  if (!ends.ok()) return fail(ends.error());
-  if (auto done = consumer->assign(from); !done.ok()) return fail(done.error());
-  for (auto& [where, end] : *ends) {
-    while (*consumer->position(where) < end) {
-      Result<Polled> polled = consumer->poll();
-      if (!polled.ok()) return fail(polled.error());
-      for (const ConsumerEvent& event : polled->events) {
-        fail(event.error);
-        const bool is_final = event.error.retry == Retry::kNever;
-        if (event.kind == ConsumerEvent::Kind::kError && is_final) return 1;
-      }
-      for (const ConsumedRecord& record : polled->records) {
-        if (record.offset >= ends->at(record.where)) continue;
-        std::printf("%s\n", record.value.value_or("").c_str());
-      }
-    }
-  }
-  return 0;
+  // The plan fails if retention has deleted records of that time. With `.into` and `.name`, the run
+  // would copy the records into another topic, exactly once.
+  Result<Replay> replay =
+      client->replay({.topic = argv[2], .from = time_of(argv[3]), .to = time_of(argv[4])});
+  if (!replay.ok()) return fail(replay.error());
+
+  Printer printer;
+  const Result<void> done = replay->run(&printer);
+  const ReplayReceipt& receipt = replay->receipt();
+  for (const ReplayGap& gap : receipt.gaps) std::fprintf(stderr, "%s\n", gap.text.c_str());
+  std::fprintf(stderr, "%llu records\n", static_cast<unsigned long long>(receipt.written));
+  return done.ok() ? 0 : fail(done.error());
 }

@@ -98,6 +98,7 @@ class AdminCore {
   Result<std::vector<JobDescription>> list_jobs(const std::string& queue, const JobQuery& query);
   Result<RedriveResult> redrive_queue(const std::string& name, const std::vector<JobRange>& jobs);
   Result<void> forget_expired_jobs(const std::string& queue, const std::vector<JobRange>& expired);
+  Result<QueueDescription> rewind_queue(const QueueRewind& rewind);
   Result<uint64_t> purge_queue(const std::string& name, bool purges_dead);
   Result<BrokerStatus> broker_status(const std::string& address);
   Result<BrokerEvents> broker_events(const std::string& address, EventCursor after);

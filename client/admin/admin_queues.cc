@@ -56,8 +56,12 @@ Result<QueueDescription> AdminCore::create_queue(const QueueSpec& spec) {
   for (const std::string& topic : spec.topics) {
     if (const auto found = find_topic(topic); !found.ok()) return found.error();
   }
-  const wire::AlterQueueRequest request{spec.name, wire::AlterQueueRequest::Action::kCreate,
-                                        spec.topics, spec.configs};
+  wire::AlterQueueRequest request{spec.name, wire::AlterQueueRequest::Action::kCreate, spec.topics,
+                                  spec.configs};
+  // Kafka's default would deliver the jobs of aborted transactions.
+  request.configs.insert({{"share.auto.offset.reset", "latest"},
+                          {"share.isolation.level", "read_committed"},
+                          {"share.key.order.enable", "false"}});
   const auto created = ask_coordinator(port_, spec.name, request, timeouts_.request_ms, true);
   if (created.ok()) return describe_queue(spec.name);  // which fixes the start offsets
   if (created.error().code != Code::kConflict || created.error().written == Written::kNo)
@@ -225,6 +229,32 @@ Result<void> AdminCore::forget_expired_jobs(const std::string& queue,
     if (!results.ok()) return results.error();
   } while (!rest.empty());
   return {};
+}
+
+// Each leader refuses an unsafe reset by itself. The checks here keep the others from being reset.
+Result<QueueDescription> AdminCore::rewind_queue(const QueueRewind& rewind) {
+  const auto& [name, offsets, skips_jobs, dry_run] = rewind;
+  ASSIGN(const FoundQueue found, find_queue(name));
+  if (found.described.member_count > 0)
+    return public_error(strandlog::Code::kConflict,
+                        "queue \"" + name + "\" has workers: stop them before you rewind it");
+  ASSIGN(const QueueDescription before, describe_queue(found));
+  FoundQueue chosen{found.described, found.catalog_index};
+  for (const auto& [where, offset] : offsets) {
+    const auto now = before.partitions.find(where);
+    if (now == before.partitions.end()) return not_in_queue(where);
+    if (offset < 0)
+      return public_error(strandlog::Code::kInvalidArgument, "an offset cannot be negative");
+    if (offset > now->second.start && now->second.unfinished() > 0 && !skips_jobs)
+      return public_error(strandlog::Code::kConflict,
+                          partition_text(where) + " has an unfinished job at offset " +
+                              std::to_string(now->second.start) + ", which a start at " +
+                              std::to_string(offset) + " would skip");
+    chosen.items[where].start = Offset{static_cast<uint64_t>(offset)};
+  }
+  if (dry_run) return before;
+  TRY(ask_queue(chosen, {.queue = name, .resets = true, .skips_jobs = skips_jobs}));
+  return describe_queue(found);
 }
 
 Result<uint64_t> AdminCore::purge_queue(const std::string& name, bool purges_dead) {

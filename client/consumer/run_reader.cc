@@ -5,6 +5,7 @@
 
 #include "base/entry.h"
 #include "base/transaction_marker.h"
+#include "client/consumer/whole_batch.h"
 #include "client/rpc/error.h"
 
 namespace strandlog::client {
@@ -61,6 +62,7 @@ void RunReader::emit(const RecordView& record, Polled& out) const {
   shown.where = run_.where;
   shown.offset = signed_offset(record.offset);
   shown.timestamp_ms = record.timestamp_ms;
+  shown.append_time_ms = append_time_ms_;
   if (record.key) shown.key = text(record.key);
   if (record.value) shown.value = text(record.value);
   for (const HeaderView& header : record.headers) {
@@ -68,6 +70,25 @@ void RunReader::emit(const RecordView& record, Polled& out) const {
     copy.key = std::string(header.key);
     if (header.value) copy.value = text(header.value);
   }
+}
+
+// Small batches are better packed anew. The usual path reports whatever is wrong with a batch.
+bool RunReader::emit_whole(const EntryHeader& header, ByteView body, Polled& out) const {
+  constexpr size_t kMinWholeBytes = 16u << 10, kMaxWholeBytes = 1u << 20;
+  if (header.kind != EntryKind::kData || body.size() < kMinWholeBytes) return false;
+  const auto batch = validate_batch(body, kMaxWholeBytes);
+  if (!batch.ok() || stored_body_crc(body) != header.body_crc ||
+      (batch->attributes & BatchHeader::kLogAppendTime) != 0 ||
+      offsets_of(*batch) != offsets_of(header, body, false))
+    return false;
+  out.records.push_back({run_.where,
+                         signed_offset(header.base_offset),
+                         batch->max_timestamp_ms,
+                         {},
+                         text(body),
+                         {},
+                         kWholeBatch});
+  return true;
 }
 
 bool RunReader::is_aborted(const EntryHeader& header, ByteView body) const {
@@ -157,6 +178,10 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
         position, out);
     return;
   }
+  if (gives_batches_ && position == begin && emit_whole(*header, body, out)) {
+    position = end;
+    return;
+  }
   // The largest batches exceed the limit without compression, and are in memory already.
   auto records = read_records(body, std::max<uint64_t>(max_unpacked_bytes_, body.size()), scratch_);
   // The batch's own CRC is valid now, so the entry's follows without a second pass.
@@ -175,6 +200,8 @@ void RunReader::next_entry(int64_t& position, Polled& out) {
                position, out);
   }
   records_ = std::move(*records);
+  append_time_ms_ =
+      header->kind == EntryKind::kData ? std::optional(header->append_time_ms) : std::nullopt;
   batch_end_ = end;
   if (records_.empty()) position = end;
 }

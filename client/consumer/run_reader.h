@@ -55,23 +55,28 @@ class RunReader {
   bool finished() const {
     return frame_ >= run_.frames.size() && next_record_ >= records_.size() && !run_.missing;
   }
+  /// See whole_batch.h.
+  void give_whole_batches() { gives_batches_ = true; }
   const FetchedRun& run() const { return run_; }
 
  private:
   void pass_marker(const EntryHeader& header, ByteView body, int64_t& position, Polled& out) const;
   void next_entry(int64_t& position, Polled& out);
+  bool emit_whole(const EntryHeader& header, ByteView body, Polled& out) const;
   bool is_aborted(const EntryHeader& header, ByteView body) const;
   void emit(const RecordView& record, Polled& out) const;
   void gap(int64_t begin, int64_t end, Error error, int64_t& position, Polled& out) const;
 
   FetchedRun run_;
   uint64_t max_unpacked_bytes_;
+  bool gives_batches_ = false;
   size_t frame_ = 0;
   size_t at_ = 0;  ///< in that frame
   std::vector<RecordView> records_;
   std::vector<uint8_t> scratch_;
   size_t next_record_ = 0;
-  int64_t batch_end_ = 0;  ///< after the offsets of the batch that has `records_`
+  std::optional<int64_t> append_time_ms_;  ///< of `records_`
+  int64_t batch_end_ = 0;                  ///< after the offsets of the batch that has `records_`
   /// The first offset of each aborted transaction, by its producer and the offset of its marker.
   std::map<std::pair<int64_t, Offset>, Offset> aborted_;
 };

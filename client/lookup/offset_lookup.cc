@@ -23,6 +23,9 @@ FoundEnds find_at(Port& port, const std::map<TopicPartition, int64_t>& times, in
         found.ends[where] = {static_cast<int64_t>(item.start.value),
                              static_cast<int64_t>(end.value)};
         found.topics[where] = item.where.topic;
+        found.stable_ends[where] =
+            static_cast<int64_t>(std::max(item.stable_end(), item.start).value);
+        if (item.start != Offset{}) found.deleted[where] = item.deleted.value_or(DeletedTimes{});
         return true;
       });
   std::set<TopicPartition> partitions;

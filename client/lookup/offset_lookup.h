@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/deleted_times.h"
 #include "client/rpc/port.h"
 #include "strandlog/consumer.h"
 
@@ -14,6 +15,8 @@ struct FoundEnds {
   std::map<TopicPartition, Ends> ends;
   std::map<TopicPartition, TopicId> topics;  ///< whose ends they are
   std::optional<Error> missing = {};         ///< why not all are there
+  std::map<TopicPartition, int64_t> stable_ends = {};
+  std::map<TopicPartition, DeletedTimes> deleted = {};  ///< of the logs that do not start at 0
 };
 
 /// As look_up_ends(), but with what is known when `timeout_ms` is over.

@@ -31,6 +31,12 @@ Result<void> TransactionSession::raise_epoch(Port& port, int64_t timeout_ms) {
 Result<void> TransactionSession::send_offsets(Port& port,
                                               std::vector<wire::CommittedOffset> offsets,
                                               const GroupMetadata& group, int64_t timeout_ms) {
+  if (offsets.size() > max_pending_offsets(group.offset_metadata))
+    return public_error(strandlog::Code::kTooLarge,
+                        "a transaction can commit at most " +
+                            std::to_string(max_pending_offsets(group.offset_metadata)) +
+                            " offsets with this metadata for one group, not " +
+                            std::to_string(offsets.size()));
   const wire::CommitOffsetsRequest request{{.group = group.group,
                                             .member = group.member,
                                             .items = std::move(offsets),

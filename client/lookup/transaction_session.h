@@ -6,6 +6,11 @@
 
 namespace strandlog::client {
 
+/// How many offsets with this metadata one transaction can commit for a group.
+inline size_t max_pending_offsets(const std::string& metadata) {
+  return wire::kMaxPendingBytes / (wire::kPendingOffsetBytes + metadata.size());
+}
+
 /// It knows the producer's ID, its epoch, and the number of its current transaction. The brokers
 /// add partitions and groups to a transaction when its first records or offsets arrive there.
 class TransactionSession {

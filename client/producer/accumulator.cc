@@ -103,6 +103,30 @@ Accumulator::Verdict Accumulator::append(Time now, int64_t wall_ms, const Record
   return place(now, record, view_record(record, wall_ms), done, refusal, false);
 }
 
+Accumulator::Verdict Accumulator::append_stored(Time now, Record& batch,
+                                                std::vector<Callback>& done, Error& refusal) {
+  CHECK(batch.partition && batch.value);
+  const auto topic = topics_.find(batch.topic);
+  if (topic == topics_.end() || topic->second.partitions.empty()) return Verdict::kUnknownTopic;
+  Partition* partition = choose(topic->second, batch, refusal);
+  if (partition == nullptr) return Verdict::kUnknownPartition;
+  const size_t bytes = batch.value->size() + done.size() * sizeof(Callback);
+  constexpr uint64_t kMaxStoredBytes = 16u << 20;  // these are compressed, so it keeps leaders busy
+  if (!has_room(bytes) || memory_used_ > kMaxStoredBytes) {
+    close_open();
+    return Verdict::kFull;
+  }
+  if (partition->open) close_batch(*partition);
+  open_batch(now, *partition);
+  totals_.records += done.size();
+  totals_.bytes += batch.value->size();
+  memory_used_ += partition->open->memory_bytes = bytes;
+  partition->open->stored = std::move(*batch.value);
+  partition->open->callbacks = std::move(done);
+  close_batch(*partition);
+  return Verdict::kOpenedOrClosed;
+}
+
 bool Accumulator::is_too_large(size_t bytes, Error& refusal) const {
   if (bytes <= config_.max_message_bytes && bytes <= config_.buffer_memory) return false;
   refusal = public_error(

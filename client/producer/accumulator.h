@@ -32,6 +32,8 @@ struct GatheredBatch {
   TopicPartition where;
   std::optional<Partitioning> hashed_for;  ///< if keys have chosen its partition
   BatchBuilder builder;
+  std::string stored =
+      {};  ///< instead of the builder: a batch from a log, with a callback per record
   std::vector<Callback> callbacks;  ///< of the records in order, up to the last with one
   uint64_t memory_bytes = 0;        ///< of buffer.memory, until completion
   Time opened;
@@ -85,6 +87,8 @@ class Accumulator : public BatchSource {
   };
   /// Takes `record` and `done` only when it answers kGathered or kOpenedOrClosed.
   Verdict append(Time now, int64_t wall_ms, const Record& record, Callback& done, Error& refusal);
+  /// Like append(), for a batch from a log, which is the value of a record with a partition.
+  Verdict append_stored(Time now, Record& batch, std::vector<Callback>& done, Error& refusal);
   void set_partitions(const std::string& topic, Partitioning partitioning,
                       std::set<uint32_t> unavailable) override;
   void forget_topic(const std::string& topic) override;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/endian.h"
 #include "client/rpc/error.h"
 
 namespace strandlog::client {
@@ -19,6 +20,18 @@ Codec codec_of(Compression compression) { return static_cast<Codec>(compression)
 int64_t transfer_ms(const std::vector<Bytes>& batches) {
   const size_t bytes = batches.front().size();
   return bytes > kMostMessageBytes ? static_cast<int64_t>(bytes / 2048) : 0;
+}
+
+/// A batch from a log, as this producer would have built it.
+strandlog::Result<Bytes> as_own_batch(std::string& stored, const ProducerStamp& stamp) {
+  const MutableByteView batch(reinterpret_cast<uint8_t*>(stored.data()), stored.size());
+  ASSIGN(const BatchHeader header, decode_batch_header(batch));
+  set_base_offset(batch, {});
+  set_leader_epoch(batch, -1);
+  // The attributes are the first field that the CRC covers.
+  store_be(batch.data() + kBatchCrcBegin,
+           static_cast<uint16_t>((header.attributes & BatchHeader::kCodecMask) | stamp.attributes));
+  return Bytes::take(restamped(batch, stamp));
 }
 
 }  // namespace
@@ -119,13 +132,16 @@ void ProducerCore::enqueue(GatheredBatch gathered) {
   }
   Batch batch;
   batch.id = gathered.id * kIdsOfBatch;
-  batch.records = static_cast<uint32_t>(gathered.builder.record_count());
+  const bool is_stored = !gathered.stored.empty();
+  batch.records = is_stored ? static_cast<uint32_t>(gathered.callbacks.size())
+                            : static_cast<uint32_t>(gathered.builder.record_count());
   batch.memory_bytes = gathered.memory_bytes;
   batch.callbacks = std::move(gathered.callbacks);
   batch.callbacks.shrink_to_fit();
   batch.hashed_for = gathered.hashed_for;
   batch.expires = gathered.opened.plus_ms(config_.delivery_timeout.count());
-  auto bytes = packed(gathered.builder, next_stamp(queue, batch.records));
+  const ProducerStamp stamp = next_stamp(queue, batch.records);
+  auto bytes = is_stored ? as_own_batch(gathered.stored, stamp) : packed(gathered.builder, stamp);
   if (bytes.ok()) {
     batch.packed = std::move(*bytes);
   } else {

@@ -27,6 +27,11 @@ inline bool may_be_asked_again(const Error& error) {
   return error.retry == Retry::kSafe || error.code == Code::kWrongIdentity;
 }
 
+/// "orders/0"
+inline std::string partition_text(const TopicPartition& where) {
+  return where.topic + "/" + std::to_string(where.partition);
+}
+
 /// kNotFound.
 Error no_topic(const std::string& name);
 /// The same, unless the response has the topic with kDenied.

@@ -15,7 +15,7 @@ TEST(Orders, SurviveALostDisk) {
   std::vector<std::string> sent, replayed;
   for (int i = 0; i < 1000; ++i)
     ASSERT_TRUE(producer.send({.topic = "orders", .value = sent.emplace_back(std::to_string(i))}));
-  ASSERT_EQ(producer.close(std::chrono::minutes(1))->acked, sent.size());
+  ASSERT_EQ(producer.close(std::chrono::minutes(1)).value().acked, sent.size());
 
   const int leader = topic.partitions[0].leader.value_or(1);
   ASSERT_TRUE(cluster.wipe(leader));

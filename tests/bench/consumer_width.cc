@@ -19,7 +19,7 @@ int main(int argc, char** argv) {
   for (int i = -kWarmUp; i < kRecords; ++i) {
     if (i == 0) began = std::clock();
     producer.send_sync({.topic = argv[2], .partition = 0, .value = "x"}).value();
-    while (consumer.poll()->records.empty()) continue;
+    while (consumer.poll().value().records.empty()) continue;
   }
   std::printf("%.1f\n",
               1e6 * static_cast<double>(std::clock() - began) / CLOCKS_PER_SEC / kRecords);

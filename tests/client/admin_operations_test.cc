@@ -62,7 +62,7 @@ struct Operator {
 
 TEST(Moves, ThereAreNoneWhereEverythingIsInItsPlace) {
   Operator one;
-  EXPECT_TRUE(one.admin().list_moves()->empty());
+  EXPECT_TRUE(one.admin().list_moves().value().empty());
 }
 
 TEST(Moves, TheLeaderTellsHowFarANewcomerIs) {
@@ -121,7 +121,7 @@ TEST(Losses, SayWhoIsMissedAndWhoHasDamage) {
   one.partition().leader = BrokerId{};
   one.partition().replicas[0].lost = true;
   one.partition().replicas[2].faulty = true;
-  const auto state = [&] { return one.admin().list_stranded()->at(0).state; };
+  const auto state = [&] { return one.admin().list_stranded().value().at(0).state; };
   EXPECT_EQ(state(), "ready") << "the controller would give up the faulty replica";
   one.refusal = strandlog::Code::kConflict;
   EXPECT_EQ(state(), "damaged");
@@ -154,11 +154,11 @@ TEST(Losses, OmitAPartitionWhoseLeaderStays) {
   Operator one;
   one.metadata.catalog_leader = BrokerId{2};
   const Time start = one.port.now();
-  EXPECT_TRUE(one.admin().list_stranded()->empty());
+  EXPECT_TRUE(one.admin().list_stranded().value().empty());
   EXPECT_EQ(one.port.now(), start) << "a cluster with all its majorities needs no wait";
 
   one.broker(1).alive = one.broker(3).alive = false;  // only for the broker that is asked
-  EXPECT_TRUE(one.admin().list_stranded()->empty());
+  EXPECT_TRUE(one.admin().list_stranded().value().empty());
   EXPECT_EQ(one.port.now(), start.plus_ms(1000)) << "the request timeout";
 }
 
@@ -173,7 +173,7 @@ TEST(Brokers, AreDescribedByWhatTheyHaveAndWhoCouldLeadItInstead) {
   one.broker(1).alive = false;
   one.broker(3).wanted = wire::Wanted::kDraining;
 
-  EXPECT_FALSE(one.admin().describe_broker(2)->replicas[0].replaceable);
+  EXPECT_FALSE(one.admin().describe_broker(2).value().replicas[0].replaceable);
   EXPECT_EQ(one.admin().describe_broker(9).error().code, Code::kNotFound);
 }
 

@@ -128,7 +128,7 @@ TEST_P(Callbacks, MayMakeProducersAndConsumers) {
   for (Producer& one : producers) EXPECT_TRUE(one.send_sync(record_of("x")).ok());
   for (Consumer& one : consumers) {
     ASSERT_TRUE(one.assign({{{"t", 0}, Position::start()}}).ok());
-    EXPECT_FALSE(one.poll(1, milliseconds(60'000))->records.empty());
+    EXPECT_FALSE(one.poll(1, milliseconds(60'000)).value().records.empty());
   }
 }
 

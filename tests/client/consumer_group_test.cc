@@ -168,15 +168,15 @@ TEST_F(ConsumerGroup, CommitsBeforeItsEndWhatItWasAskedToOfWhatItChose) {
 }
 
 TEST_F(ConsumerGroup, TellsWhatItHasCommitted) {
-  EXPECT_EQ(code_of(client_.consumer({})->committed({"t"})), Code::kInvalidArgument);
+  EXPECT_EQ(code_of(client_.consumer({}).value().committed({"t"})), Code::kInvalidArgument);
   ConsumerConfig config;
   config.group_id = "g";
   auto consumer = client_.consumer(config);  // no member, which is no matter
-  EXPECT_TRUE(consumer->committed({"t"})->empty());
+  EXPECT_TRUE(consumer->committed({"t"}).value().empty());
   ASSERT_TRUE(consumer->commit({{kFirst, 4}, {kSecond, 0}}).ok());
   using Committed = std::map<TopicPartition, int64_t>;
   EXPECT_EQ(*consumer->committed({"t"}), (Committed{{kFirst, 4}, {kSecond, 0}}));
-  EXPECT_TRUE(consumer->committed({})->empty()) << "of no topic";
+  EXPECT_TRUE(consumer->committed({}).value().empty()) << "of no topic";
 }
 
 // ------------------------------------------------------------------------------------ listener

@@ -23,6 +23,21 @@ TEST(PublicResult, ATemporaryGivesItsValueAway) {
   EXPECT_EQ(*moved, 7);
 }
 
+template <class Holder>
+concept HasArrow = requires(Holder&& holder) {
+  std::forward<Holder>(holder)->records;
+};
+static_assert(HasArrow<Result<Polled>&> && HasArrow<const Result<Polled>&>);
+static_assert(!HasArrow<Result<Polled>> && !HasArrow<const Result<Polled>>);
+
+TEST(PublicStructs, ARecordLooksUpItsLastHeader) {
+  ConsumedRecord record;
+  record.headers = {{"id", "1"}, {"null"}, {"id", "2"}};
+  EXPECT_EQ(record.header("id"), "2");
+  EXPECT_EQ(record.header("null"), std::nullopt);
+  EXPECT_EQ(record.header("other"), std::nullopt);
+}
+
 TEST(PublicResultDeathTest, ValueChecksAResultWithoutOne) {
   Result<void>().value();
   EXPECT_DEATH(Result<void>(Error{.text = "no luck"}).value(), "no luck");

@@ -56,7 +56,7 @@ TEST(ClientRuntime, BringsRecordsThereAndBack) {
     }
   }
   EXPECT_EQ(*consumer->position({"t", 0}), kRecords);
-  EXPECT_EQ(consumer->ends({{"t", 0}})->at({"t", 0}).end, kRecords);
+  EXPECT_EQ(consumer->ends({{"t", 0}}).value().at({"t", 0}).end, kRecords);
 }
 
 TEST(ClientRuntime, SendsAndWaits) {
@@ -66,8 +66,8 @@ TEST(ClientRuntime, SendsAndWaits) {
   Record record;
   record.topic = "t";
   record.value = "x";
-  EXPECT_EQ(producer->send_sync(record)->offset, 0);
-  EXPECT_EQ(producer->send_sync(record)->offset, 1);
+  EXPECT_EQ(producer->send_sync(record).value().offset, 0);
+  EXPECT_EQ(producer->send_sync(record).value().offset, 1);
   auto totals = producer->close(milliseconds(1000));
   EXPECT_EQ(totals->acked, 2u);
   EXPECT_EQ(producer->send(record).error().code, Code::kClosed);
@@ -82,7 +82,7 @@ TEST(ClientRuntime, SpreadsWhatShortLivedProducersSendWithoutAKey) {
     Record record;
     record.topic = "t";
     record.value = "x";
-    const auto ack = client.producer({})->send_sync(record);
+    const auto ack = client.producer({}).value().send_sync(record);
     ASSERT_TRUE(ack.ok()) << ack.error().text;
     partitions.insert(ack->partition);
   }
@@ -117,7 +117,7 @@ TEST(ClientRuntime, WakesAPollingConsumerFromAnotherThread) {
   Client client = connect(broker.address);
   auto consumer = client.consumer({});
   std::thread waker([&] { consumer->wake(); });
-  EXPECT_TRUE(consumer->poll(1, milliseconds(60'000))->records.empty());
+  EXPECT_TRUE(consumer->poll(1, milliseconds(60'000)).value().records.empty());
   waker.join();
 }
 
@@ -184,7 +184,7 @@ TEST(ClientRuntime, CompletesEverySendOnceWhenClosed) {
   EXPECT_EQ(completions.maybe.load(), 100);
   EXPECT_EQ(producer->send(record_of(1)).error().code, Code::kClosed);
   EXPECT_EQ(producer->send_sync(record_of(1)).error().code, Code::kClosed);
-  EXPECT_EQ(producer->close(milliseconds(60'000))->failed, 100u);
+  EXPECT_EQ(producer->close(milliseconds(60'000)).value().failed, 100u);
 }
 
 TEST(ClientRuntime, CompletesEverySendBeforeTheDestructorReturns) {
@@ -204,7 +204,7 @@ TEST(ClientRuntime, HoldsBufferMemoryAndRefusesAfterMaxBlock) {
   TinyBroker broker;
   Client client = connect(broker.address);
   // The client knows the topic from now on; max_block is for room alone then.
-  ASSERT_TRUE(client.producer({})->send_sync(record_of(1)).ok());
+  ASSERT_TRUE(client.producer({}).value().send_sync(record_of(1)).ok());
   broker.mute_produce = true;
   ProducerConfig config;
   config.buffer_memory = 20'000;
@@ -277,7 +277,7 @@ TEST(ClientRuntime, AnswersAtOnceWhatACallbackMustNotWaitFor) {
   ASSERT_TRUE(producer->flush(milliseconds(60'000)).ok());
   EXPECT_EQ(codes, std::vector<Code>(5, Code::kInvalidArgument));
   EXPECT_TRUE(sent);
-  EXPECT_EQ(producer->close(milliseconds(60'000))->acked, 2u);
+  EXPECT_EQ(producer->close(milliseconds(60'000)).value().acked, 2u);
 }
 
 TEST(ClientRuntime, RefusesToPollInACallback) {
@@ -294,7 +294,7 @@ TEST(ClientRuntime, RefusesToPollInACallback) {
   ASSERT_TRUE(producer->flush(milliseconds(60'000)).ok());
   ASSERT_FALSE(polled.ok());
   EXPECT_EQ(polled.error().code, Code::kInvalidArgument);
-  EXPECT_EQ(consumer->poll(1, milliseconds(60'000))->records.size(), 1u);
+  EXPECT_EQ(consumer->poll(1, milliseconds(60'000)).value().records.size(), 1u);
 }
 
 TEST(ClientRuntime, EndsEveryWaitWhenInterrupted) {
@@ -322,7 +322,7 @@ TEST(ClientRuntime, EndsEveryWaitWhenInterrupted) {
   for (auto& thread : threads) thread.join();
   EXPECT_EQ(codes, std::vector<Code>(5, Code::kInterrupted));
   EXPECT_EQ(consumer->poll(1, milliseconds(600'000)).error().code, Code::kInterrupted);
-  EXPECT_EQ(producer->close(milliseconds(1))->failed, 2u);
+  EXPECT_EQ(producer->close(milliseconds(1)).value().failed, 2u);
 }
 
 TEST(ClientRuntime, LeavesSignalsToTheProgram) {
@@ -344,7 +344,7 @@ TEST(ClientRuntime, StillDeliversInCloseAfterAnInterrupt) {
   ASSERT_TRUE(producer->send_sync(record_of(1)).ok());
   for (int i = 0; i < 100; ++i) ASSERT_TRUE(producer->send(record_of(1)).ok());
   client.interrupt();
-  EXPECT_EQ(producer->close(milliseconds(60'000))->acked, 101u);
+  EXPECT_EQ(producer->close(milliseconds(60'000)).value().acked, 101u);
 }
 
 TEST(ClientRuntime, SeeksAndKnowsItsPosition) {
@@ -368,8 +368,8 @@ TEST(ClientRuntime, SeeksAndKnowsItsPosition) {
     EXPECT_EQ(*consumer->position(where), offset + 1);
   }
   // The broker of this test takes everything at 0.
-  EXPECT_EQ(consumer->offsets({{where, Position::at_time(0)}})->at(where), 0);
-  EXPECT_EQ(consumer->offsets({{where, Position::at_time(1)}})->at(where), 10);
+  EXPECT_EQ(consumer->offsets({{where, Position::at_time(0)}}).value().at(where), 0);
+  EXPECT_EQ(consumer->offsets({{where, Position::at_time(1)}}).value().at(where), 10);
 }
 
 TEST(ClientRuntime, GivesNothingOfWhatIsPausedAndThenAllOfIt) {
@@ -381,16 +381,16 @@ TEST(ClientRuntime, GivesNothingOfWhatIsPausedAndThenAllOfIt) {
   const TopicPartition where{"t", 0};
   EXPECT_EQ(consumer->pause({where}).error().code, Code::kInvalidArgument);
   ASSERT_TRUE(consumer->assign({{where, Position::start()}}).ok());
-  ASSERT_EQ(consumer->poll(1, milliseconds(60'000))->records.size(), 1u);
+  ASSERT_EQ(consumer->poll(1, milliseconds(60'000)).value().records.size(), 1u);
 
   ASSERT_TRUE(consumer->pause({where}).ok());
-  EXPECT_TRUE(consumer->poll(10, milliseconds(20))->records.empty());
-  EXPECT_EQ(consumer->lag()->at(where), 2);
+  EXPECT_TRUE(consumer->poll(10, milliseconds(20)).value().records.empty());
+  EXPECT_EQ(consumer->lag().value().at(where), 2);
   ASSERT_TRUE(consumer->seek(where, Position::at(2)).ok());
-  EXPECT_TRUE(consumer->poll(10, milliseconds(20))->records.empty());
+  EXPECT_TRUE(consumer->poll(10, milliseconds(20)).value().records.empty());
 
   ASSERT_TRUE(consumer->resume({where}).ok());
-  EXPECT_EQ(consumer->poll(10, milliseconds(60'000))->records.at(0).offset, 2);
+  EXPECT_EQ(consumer->poll(10, milliseconds(60'000)).value().records.at(0).offset, 2);
 }
 
 bool is_readable(int fd, int wait_ms) {
@@ -410,9 +410,10 @@ TEST(ClientRuntime, TellsALoopOfOnesOwnWhenThereIsSomethingToPoll) {
   size_t records = 0;
   while (records < 2) {
     ASSERT_TRUE(is_readable(fd, 60'000));
-    records += consumer->poll(1, milliseconds(0))->records.size();
+    records += consumer->poll(1, milliseconds(0)).value().records.size();
   }
-  while (is_readable(fd, 0)) ASSERT_TRUE(consumer->poll(1, milliseconds(0))->records.empty());
+  while (is_readable(fd, 0))
+    ASSERT_TRUE(consumer->poll(1, milliseconds(0)).value().records.empty());
   consumer->wake();
   EXPECT_TRUE(is_readable(fd, 60'000));
 }

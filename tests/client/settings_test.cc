@@ -109,7 +109,7 @@ TEST(ClientSettings, PatienceWithoutEndIsNotOverAtOnce) {
   for (int i = 0; i < 1000; ++i) ASSERT_TRUE(producer->send(record).ok());
   EXPECT_TRUE(producer->flush(kEternity).ok());
   for (int i = 0; i < 1000; ++i) ASSERT_TRUE(producer->send(record).ok());
-  EXPECT_EQ(producer->close(kEternity)->acked, 2000u);
+  EXPECT_EQ(producer->close(kEternity).value().acked, 2000u);
 }
 
 TEST(ClientSettings, ARecordOfAHundredMegabytesIsRefusedAndLeavesNothingBehind) {
@@ -131,8 +131,8 @@ TEST(ClientSettings, ARecordOfAHundredMegabytesIsRefusedAndLeavesNothingBehind) 
   EXPECT_EQ(producer->totals().records, 0u);
 
   record.value = "x";
-  EXPECT_EQ(producer->send_sync(record)->offset, 0) << "the first one that was written";
-  EXPECT_EQ(producer->close(milliseconds(60'000))->acked, 1u);
+  EXPECT_EQ(producer->send_sync(record).value().offset, 0) << "the first one that was written";
+  EXPECT_EQ(producer->close(milliseconds(60'000)).value().acked, 1u);
   EXPECT_FALSE(is_called);
 }
 

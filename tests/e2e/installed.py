@@ -5,6 +5,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import time
 
 import cases
 import cluster as c
@@ -80,7 +81,7 @@ def replays_and_counts(k, i):
     with open(os.path.join(c.ROOT, "LICENSE")) as text:
         lines = [line for line in text.read().splitlines() if line]
     produce_lines(k, "text", lines)
-    same(sorted(i.example("08_replay", "text", "-600", "9999999999").splitlines()), sorted(lines))
+    same(sorted(i.example("08_replay", "text", "-600", str(time.time() + 0.1)).splitlines()), sorted(lines))
     same(i.example("08_replay", "text", "0", "-600"), "")
     wanted = len(re.findall(r"\bthe\b", " ".join(lines), re.I))
     same(i.example("10_word_count", "text", "1").split(), [str(wanted), "the"])

@@ -6,6 +6,7 @@ strandlog_test(library_test
     guest_test.cc
     producing_test.cc
     reading_test.cc
+    replay_test.cc
   DEPS strandlog::broker RocksDB::rocksdb-shared)
 set_tests_properties(library_test PROPERTIES COST 2000)
 target_compile_definitions(library_test PRIVATE STRANDLOG_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

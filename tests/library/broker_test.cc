@@ -73,7 +73,7 @@ TEST_F(EmbeddedBroker, StartsAndStopsLeakNothing) {
     if (i == 0) {
       ASSERT_DONE(client.admin().create_topic({"t", 1, 0, {}}));
     }
-    ASSERT_EQ(client.producer({})->send_sync(record("t", "x"))->offset, i);
+    ASSERT_EQ(client.producer({}).value().send_sync(record("t", "x")).value().offset, i);
     ASSERT_DONE(broker.stop());
   }
   EXPECT_TRUE(eventually([&] {
@@ -275,7 +275,7 @@ TEST(TestCluster, EveryBrokerCanBeWipedInTurn) {
   TestCluster cluster = TestCluster::start({.timeout = kPatience}).value();
   Client client = connect_to(cluster.servers());
   ASSERT_DONE(client.admin().create_topic({"t", 1, 3, {}}));
-  ASSERT_DONE(client.producer({})->send_sync(record("t", "kept")));
+  ASSERT_DONE(client.producer({}).value().send_sync(record("t", "kept")));
   for (int broker = 1; broker <= 3; ++broker) {
     ASSERT_DONE(cluster.wipe(broker));
     ASSERT_DONE(cluster.restart(broker));

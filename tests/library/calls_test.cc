@@ -3,6 +3,7 @@
 #include <future>
 #include <set>
 
+#include "strandlog/replay.h"
 #include "tests/library/live.h"
 
 namespace strandlog::client {
@@ -36,7 +37,7 @@ struct Application {
       return reader.assign(positions) && member.subscribe({"t"}) && writer.init_transactions();
     }));
     EXPECT_TRUE(eventually([&] { return (queue = client.queue_consumer("q")).ok(); }));
-    job = queue->poll(1, kPatience)->at(0);
+    job = queue->poll(1, kPatience).value().at(0);
     EXPECT_FALSE(poll_values(member, 1).empty());
   }
 
@@ -96,6 +97,7 @@ struct Application {
         CALL(admin.list_jobs("q")),
         CALL(admin.redrive_queue("q")),
         CALL(admin.forget_expired_jobs("q", {})),
+        CALL(admin.rewind_queue({"q", offsets})),
         CALL(admin.purge_queue("q")),
         CALL(admin.purge_dead_jobs("q")),
         CALL(admin.broker_status(servers[0])),
@@ -148,6 +150,7 @@ struct Application {
                 CALL(client.producer({})),
                 CALL(client.consumer({})),
                 CALL(client.queue_consumer("q")),
+                CALL(client.replay({.topic = "t"})),
                 CALL(client.admin()),
             },
             {
@@ -169,6 +172,9 @@ struct Application {
                 CALL(reader.ends({where})),
                 CALL(reader.log_ends({where})),
                 CALL(reader.offsets(positions)),
+                CALL(reader.find({where}, Bound::end())),
+                CALL(reader.find_start({where}, Bound::at_time(1))),
+                CALL(reader.shift(offsets, 0)),
                 CALL(reader.lag()),
                 CALL(reader.poll(1, kShort)),
             },

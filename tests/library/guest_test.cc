@@ -31,7 +31,7 @@ TEST(Guest, AForkedChildGetsErrors) {
   int status = -1;
   ::waitpid(child, &status, 0);
   EXPECT_EQ(status, 0);
-  EXPECT_EQ(live->producer.send_sync(record("t", "parent"))->offset, 0);
+  EXPECT_EQ(live->producer.send_sync(record("t", "parent")).value().offset, 0);
 }
 
 TEST(Guest, ASignalHandlerMayWakeAndInterrupt) {
@@ -74,7 +74,7 @@ TEST(Guest, FewDescriptorsGiveAnError) {
 }
 
 TEST(GuestDeathTest, AnUncheckedResultPrintsItsError) {
-  EXPECT_DEATH(Client::connect({.servers = {"no port"}})->admin(), "no port");
+  EXPECT_DEATH(Client::connect({.servers = {"no port"}}).value().admin(), "no port");
 }
 
 TEST(Monitoring, ConnectionsAreLoggedReportedAndCounted) {
@@ -113,7 +113,8 @@ TEST(Monitoring, ErrorsNameAKafkaPortAndAnotherCluster) {
   ASSERT_DONE(live.cluster.wipe(1));
   ASSERT_DONE(live.cluster.restart(1));
   EXPECT_TRUE(eventually([&] {
-    return consumer.statistics()->at({"t", 0}).last_error.find("cluster") != std::string::npos;
+    return consumer.statistics().value().at({"t", 0}).last_error.find("cluster") !=
+           std::string::npos;
   }));
 }
 

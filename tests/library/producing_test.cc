@@ -13,7 +13,7 @@ TEST(Producing, TakesEveryCodecAndTheLargestRecord) {
   std::vector<std::string> sent;
   for (const char* codec : {"gzip", "snappy", "none"}) {
     ASSERT_DONE(set(config, "compression.type", codec));
-    ASSERT_DONE(live.client.producer(config)->send_sync(
+    ASSERT_DONE(live.client.producer(config).value().send_sync(
         record("large", sent.emplace_back(200'000, codec[0]))));
   }
   EXPECT_LT(live.client.statistics().begin()->second.sent_bytes, 300'000u);
@@ -21,10 +21,10 @@ TEST(Producing, TakesEveryCodecAndTheLargestRecord) {
   for (const size_t bytes : {64u << 20, 1u, 20u << 20})
     ASSERT_DONE(producer.send(record("large", sent.emplace_back(bytes, 'x'))));
   EXPECT_THAT(outcome(producer.send_sync(record("t", sent.back()))), HasSubstr("too-large"));
-  ASSERT_EQ(producer.close(10min)->acked, 3u);
+  ASSERT_EQ(producer.close(10min).value().acked, 3u);
   config.compression = Compression::kLz4;
-  ASSERT_DONE(
-      live.client.producer(config)->send_sync(record("large", sent.emplace_back(64u << 20, 'y'))));
+  ASSERT_DONE(live.client.producer(config).value().send_sync(
+      record("large", sent.emplace_back(64u << 20, 'y'))));
   EXPECT_TRUE(read_values(live.client, "large", sent.size()) == sent);
 }
 
@@ -37,7 +37,8 @@ TEST(Producing, KeylessRecordsAvoidADeadLeaderUntilItReturns) {
   EXPECT_THAT(outcome(producer.send_sync(record("t", "x", 0))), HasSubstr("; "));
   for (int i = 0; i < 20; ++i) ASSERT_DONE(producer.send_sync(record("t", "x")));
   ASSERT_DONE(live.cluster.restart(dead));
-  EXPECT_TRUE(eventually([&] { return producer.send_sync(record("t", "x"))->partition == 0; }));
+  EXPECT_TRUE(
+      eventually([&] { return producer.send_sync(record("t", "x")).value().partition == 0; }));
 }
 
 TEST(Producing, KeysFollowARecreatedTopic) {
@@ -69,7 +70,7 @@ TEST(Producing, AMissingPartitionDelaysNoOtherRecord) {
   ASSERT_DONE(connect_to(live.cluster.servers()).admin().alter_topic(change));
   Producer fresh = live.client.producer({}).value();
   for (const int partition : {0, 5}) ASSERT_DONE(fresh.try_send(record("t", "x", partition)));
-  EXPECT_EQ(fresh.close(kPatience)->acked, 2u);
+  EXPECT_EQ(fresh.close(kPatience).value().acked, 2u);
 }
 
 TEST(Producing, ACallbackReachesANewTopic) {
@@ -87,7 +88,7 @@ TEST(Producing, RecordsThatWaitForMetadataKeepTheirOrder) {
   ASSERT_DONE(live.producer.send(record("t", "b")));
   EXPECT_THAT(outcome(live.producer.flush(0ms)), HasSubstr("timeout"));
   ASSERT_DONE(live.cluster.restart(1));
-  EXPECT_EQ(live.producer.close(kPatience)->acked, 2u);
+  EXPECT_EQ(live.producer.close(kPatience).value().acked, 2u);
   EXPECT_THAT(read_values(live.client, "t", 2), ElementsAre("a", "b"));
 }
 
@@ -102,7 +103,7 @@ TEST(Producing, CallbacksCountAgainstTheBuffer) {
     size_t accepted = 0, completed = 0;
     while (producer.try_send(record(topic, "x"), [&](const auto&) { ++completed; })) ++accepted;
     EXPECT_LT(accepted, kBuffer / sizeof(Callback));
-    EXPECT_EQ(producer.close(0ms)->failed, accepted);
+    EXPECT_EQ(producer.close(0ms).value().failed, accepted);
     EXPECT_EQ(completed, accepted);
   }
 }

@@ -15,7 +15,7 @@ TEST(Reading, ALeaderlessPartitionDelaysNoOther) {
   Consumer consumer = member_of(live.client, "g");
   ASSERT_DONE(consumer.subscribe({"t"}));
   EXPECT_THAT(poll_values(consumer, 1), ElementsAre("1"));
-  const ConsumerStatistics read = consumer.statistics()->at({"t", 1});
+  const ConsumerStatistics read = consumer.statistics().value().at({"t", 1});
   EXPECT_EQ(std::tie(read.position, read.end), std::tuple(1, 1));
   ASSERT_DONE(live.cluster.restart(dead));
   EXPECT_THAT(poll_values(consumer, 1), ElementsAre("0"));
@@ -34,8 +34,9 @@ TEST(Reading, CloseFinishesAnInterruptedCommitOrReportsIt) {
   (void)first.commit();
   ASSERT_DONE(first.close(kPatience));
   EXPECT_THAT(outcome(first.poll()), HasSubstr("closed"));
-  EXPECT_EQ(member_of(live.client, "first").committed({"t"})->at({"t", 0}), 1);
-  EXPECT_TRUE(eventually([&] { return live.admin.describe_group("first")->members.empty(); }));
+  EXPECT_EQ(member_of(live.client, "first").committed({"t"}).value().at({"t", 0}), 1);
+  EXPECT_TRUE(
+      eventually([&] { return live.admin.describe_group("first").value().members.empty(); }));
   ASSERT_DONE(live.cluster.crash(1));
   EXPECT_THAT(outcome(second.close(100ms)), HasSubstr("not confirmed"));
 }
@@ -65,10 +66,10 @@ TEST(Working, AJobThatArrivesAfterThePollStaysLocked) {
   EXPECT_FALSE(is_readable(queue.fd(), 200ms));
   ASSERT_DONE(live.producer.send_sync(record("t", "x")));
   ASSERT_TRUE(is_readable(queue.fd(), kPatience));
-  ASSERT_TRUE(queue.poll(1, 0ms)->empty());
+  ASSERT_TRUE(queue.poll(1, 0ms).value().empty());
   ASSERT_TRUE(is_readable(queue.fd(), kPatience));
   std::this_thread::sleep_for(13s);
-  const Job job = queue.poll(1, 0ms)->at(0);
+  const Job job = queue.poll(1, 0ms).value().at(0);
   EXPECT_EQ(job.deliveries, 1);
   for (const char* failures : {"failed: 0", "failed: 1"}) {
     queue.accept(job);
@@ -84,10 +85,10 @@ TEST(Working, RenewalsDelayNoFetch) {
   for (const char* value : {"long", "next"})
     ASSERT_DONE(live.producer.send_sync(record("t", value)));
   QueueConsumer queue = live.client.queue_consumer("q").value();
-  const Job first = queue.poll(1, kPatience)->at(0);
+  const Job first = queue.poll(1, kPatience).value().at(0);
   ASSERT_GE(queue.fd(), 0);  // each poll() then gets one attempt
   const auto deadline = std::chrono::steady_clock::now() + kPatience;
-  for (queue.renew(first); queue.poll(1, 0ms)->empty(); queue.renew(first))
+  for (queue.renew(first); queue.poll(1, 0ms).value().empty(); queue.renew(first))
     ASSERT_TRUE(std::chrono::steady_clock::now() < deadline);
 }
 
@@ -106,7 +107,7 @@ TEST(Working, ALoopWithoutAWaitDrainsTheQueue) {
       }
       queue.accept(jobs.at(0));
     }
-    EXPECT_TRUE(queue.poll(1, wait)->empty());
+    EXPECT_TRUE(queue.poll(1, wait).value().empty());
   }
 }
 
@@ -116,12 +117,12 @@ TEST(Working, PollsWithoutAWaitStayShortWithoutJobsOrALeader) {
   QueueConsumer queue = live.client.queue_consumer("q").value();
   const auto polls_quickly = [&] {
     const auto began = std::chrono::steady_clock::now();
-    for (int i = 0; i < 400; ++i) EXPECT_TRUE(queue.poll(1, 0ms)->empty());
+    for (int i = 0; i < 400; ++i) EXPECT_TRUE(queue.poll(1, 0ms).value().empty());
     return std::chrono::steady_clock::now() - began < kPatience;  // 400 times 250 ms is more
   };
   EXPECT_TRUE(polls_quickly());
   for (const char* value : {"a", "b"}) ASSERT_DONE(live.producer.send_sync(record("t", value)));
-  const Job job = queue.poll(1, kPatience)->at(0);
+  const Job job = queue.poll(1, kPatience).value().at(0);
   ASSERT_DONE(live.cluster.crash(1));
   queue.accept(job);  // the next fetch waits for this
   EXPECT_TRUE(polls_quickly());
@@ -135,13 +136,13 @@ TEST(Working, CloseAcknowledgesAndReleasesAfterAnInterrupt) {
     ASSERT_DONE(live.producer.send_sync(record("t", value)));
   Client client = connect_to(live.cluster.servers());
   QueueConsumer queue = client.queue_consumer("q").value();
-  const Job done = queue.poll(1, kPatience)->at(0);
-  ASSERT_EQ(queue.poll(1, kPatience)->size(), 1u);
+  const Job done = queue.poll(1, kPatience).value().at(0);
+  ASSERT_EQ(queue.poll(1, kPatience).value().size(), 1u);
   queue.accept(done);
   client.interrupt();
   EXPECT_TRUE(queue.close(kPatience).empty());
   QueueConsumer next = live.client.queue_consumer("q").value();
-  const Job held = next.poll(2, kPatience)->at(0);
+  const Job held = next.poll(2, kPatience).value().at(0);
   EXPECT_EQ(held.value, "held");
   ASSERT_DONE(live.cluster.crash(1));
   next.accept(held);
@@ -156,8 +157,8 @@ TEST(Reading, AnOpenTransactionShowsInTheEnds) {
   ASSERT_DONE(open.send_sync(record("t", "pending")));
   ASSERT_DONE(live.producer.send_sync(record("t", "late")));
   Consumer consumer = live.client.consumer({.enable_partition_eof = true}).value();
-  EXPECT_EQ(consumer.ends({{"t", 0}})->at({"t", 0}).end, 0);
-  EXPECT_EQ(consumer.log_ends({{"t", 0}})->at({"t", 0}).end, 2);
+  EXPECT_EQ(consumer.ends({{"t", 0}}).value().at({"t", 0}).end, 0);
+  EXPECT_EQ(consumer.log_ends({{"t", 0}}).value().at({"t", 0}).end, 2);
   ASSERT_DONE(consumer.assign({{{"t", 0}, Position::start()}}));
   const Polled polled = consumer.poll(10, kPatience).value();
   ASSERT_EQ(polled.events.size(), 1u);

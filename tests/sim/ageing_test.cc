@@ -92,7 +92,7 @@ std::vector<std::string> a_topic_with_offsets_is_deleted() {
   story.expect(stored_offsets() == 2, "I49: a topic that can be undeleted has lost its offsets");
   story.wait_ms(60'000);
   story.expect(stored_offsets() == 1, "I49: the offsets are not those of the remaining topic");
-  story.kill(static_cast<size_t>(admin.describe_group("aged")->coordinator.value()));
+  story.kill(static_cast<size_t>(admin.describe_group("aged").value().coordinator.value()));
   story.expect(stored_offsets() == 1, "I49: the next coordinator has other offsets");
   return story.end();
 }

@@ -96,8 +96,9 @@ std::vector<std::string> a_clone_with_a_short_retention(bool claims_first) {
     story.expect(story.bucket.objects.contains(url), "I45: the clone deleted " + url);
   story.checker.create_point();
   const auto own = clone.admin().backup({}).value();
-  story.expect(!own.points.empty() && own.archive != story.cluster.admin().backup({})->archive,
-               "I45: two clusters share an archive");
+  story.expect(
+      !own.points.empty() && own.archive != story.cluster.admin().backup({}).value().archive,
+      "I45: two clusters share an archive");
   return story.restore_all();
 }
 

@@ -249,7 +249,7 @@ TEST(Balance, NewTopicsBeginWithEvenLeadersAndWaitForNoTimer) {
     story.cluster.create_topic(name, {1, 3});
     EXPECT_LT(story.cluster.schedule().now().us - began.us, 600'000);
     ++leaders[static_cast<size_t>(
-        story.cluster.admin().describe_topic(name)->partitions.at(0).leader.value())];
+        story.cluster.admin().describe_topic(name).value().partitions.at(0).leader.value())];
   }
   EXPECT_EQ(leaders, (std::map<size_t, int>{{1, 6}, {2, 6}, {3, 6}}));
 }

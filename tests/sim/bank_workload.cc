@@ -189,7 +189,7 @@ bool BankWorkload::transact(Worker& worker, client::Producer& producer, const cl
 // init_transactions() has waited for the markers, so nothing is pending.
 std::optional<int64_t> BankWorkload::restore(Worker& worker) {
   const auto offsets =
-      worker.process->client.consumer(bank_consumer(kBankGroup))->committed({kTransfers});
+      worker.process->client.consumer(bank_consumer(kBankGroup)).value().committed({kTransfers});
   if (!offsets.ok()) return std::nullopt;
   const auto found = offsets->find({kTransfers, worker.partition});
   const int64_t committed = found == offsets->end() ? 0 : found->second;

@@ -64,7 +64,7 @@ template <class Request>
 void it_dies_before_it_answers(Story& story, const SimClient& asker,
                                const std::function<void()>& cause) {
   const auto coordinator =
-      static_cast<size_t>(story.cluster.admin().describe_group(kGroup)->coordinator.value());
+      static_cast<size_t>(story.cluster.admin().describe_group(kGroup).value().coordinator.value());
   const size_t follower = coordinator % 3 + 1;
   Network& network = story.cluster.network();
   std::optional<Index> before;

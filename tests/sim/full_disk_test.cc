@@ -109,7 +109,7 @@ TEST(FullDisk, CompactionBeginsOnlyACopyThatFits) {
       return client::compact_logs(story.cluster.port(), {{"c", 0}}, 5000, 30'000).ok();
     };
     const auto size = [&] {
-      return story.cluster.admin().describe_topic("c")->partitions[0].bytes;
+      return story.cluster.admin().describe_topic("c").value().partitions[0].bytes;
     };
     const uint64_t before = size();
     story.expect(!compacts_with(3'000'000), "4 MB fitted into 3 MB");

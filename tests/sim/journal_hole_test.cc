@@ -263,7 +263,8 @@ std::vector<std::string> a_partition_starts_empty(uint64_t seed) {
       if (sent.ok()) highest = sent->offset;
     });
     story.wait_ms(static_cast<int64_t>(dice.below(2000)));
-    const int32_t broker = admin.describe_topic("lone")->partitions.at(0).replicas.at(0).broker;
+    const int32_t broker =
+        admin.describe_topic("lone").value().partitions.at(0).replicas.at(0).broker;
     story.kill(static_cast<size_t>(broker));
     story.cluster.broker(static_cast<size_t>(broker)).wipe();
     story.start(static_cast<size_t>(broker));

@@ -214,7 +214,7 @@ TEST(LinkSources, AReversalThatRunsOutOfTimeContinues) {
     EXPECT_TRUE(early.east.admin().create_topic({"wide", kPartitions, 0, {}}).ok());
     early.run(early.east, [](client::Client& client) {
       for (int i = 0; i < kPartitions; ++i)
-        EXPECT_TRUE(client.producer({})->send_sync({"wide", i, {}, "v", {}, {}}).ok());
+        EXPECT_TRUE(client.producer({}).value().send_sync({"wide", i, {}, "v", {}, {}}).ok());
     });
   });
   story.reach(story.west, LinkAction::kPromote, "promoted");

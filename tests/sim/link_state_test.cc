@@ -73,11 +73,11 @@ TEST(LinkState, UnreadRecordsOutliveASizeLimitUntilTheyAreReadOrTheTimeHasPassed
     story.reach(story.west, LinkAction::kDelete, "promoted");
     const auto start_after = [&](int64_t ms) {
       story.west.run_ms(ms);
-      return story.west.admin().describe_topic("plain")->partitions.at(0).start;
+      return story.west.admin().describe_topic("plain").value().partitions.at(0).start;
     };
 
     story.expect(start_after(60'000) == 0, "retention has deleted unread records");
-    EXPECT_EQ(story.west.admin().describe_topic("plain")->partitions.at(0).holds.size(), 1U);
+    EXPECT_EQ(story.west.admin().describe_topic("plain").value().partitions.at(0).holds.size(), 1U);
     ASSERT_TRUE(
         story.west.admin().set_offsets("nightly", {{{"plain", 0}, is_read ? 21 : 20}}).ok());
     story.expect((start_after(40'000) > 0) == is_read, "retention does not follow the group");
@@ -105,7 +105,7 @@ TEST(LinkState, OnlyARequestAdoptsATopicAndOnlyOneThatWasNeverWritten) {
   story.settle();
   EXPECT_THAT(own_configs(story.west, "empty"), testing::IsEmpty());
   story.reach(story.west, LinkAction::kPromote, "promoted");
-  EXPECT_EQ(story.west.admin().describe_topic("empty")->partitions.size(), 2U);
+  EXPECT_EQ(story.west.admin().describe_topic("empty").value().partitions.size(), 2U);
   EXPECT_EQ(story.put(story.west, "empty", "k", "next").value(), 1);
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }

@@ -232,34 +232,33 @@ TEST(Link, CompactionDoesNotHideALateWriteFromAReversal) {
 }
 
 TEST(Link, APromotionWaitsForAnOpenTransactionAndReportsLateWrites) {
-  tell(
-      [] {
-        SmallLink story;
-        ClientProcess writer(story.east, story.dice.fork(), 100);
-        writer.start([](ClientProcess& self) {
-          client::ProducerConfig config;
-          config.transactional_id = "slow";
-          auto producer = self.client.producer(config).value();
-          EXPECT_TRUE(producer.init_transactions().ok() && producer.begin_transaction().ok() &&
-                      producer.send_sync({"plain", 0, "k", "slow", {}, {}}).ok());
-          self.runtime->pause(30'000);
-          EXPECT_TRUE(producer.commit_transaction().ok());
-        });
-        story.west.run_ms(10'000);
-        story.reach(story.west, LinkAction::kPromote, "promoted");
-        story.west.run_ms(30'000);
-        story.compare(true);
-        const auto next = story.put(story.west, "plain", "k", "next");
-        story.expect(next.ok() && *next == 3, "offsets do not continue after a promotion");
-        story.append({"late"});
-        story.expect_reason(story.west, "topic plain has grown by 1 offset at the source");
-        EXPECT_TRUE(story.east.admin().create_topic({"new", 1, 0, {}}).ok());
-        EXPECT_TRUE(story.put(story.east, "new", "k", "late").ok());
-        story.expect_reason(story.west, "topic new has grown by 1 offset at the source");
-        story.reach(story.west, LinkAction::kDelete, "promoted");
-        story.west.expect_healthy();
-        return story.violations();
-      });
+  tell([] {
+    SmallLink story;
+    ClientProcess writer(story.east, story.dice.fork(), 100);
+    writer.start([](ClientProcess& self) {
+      client::ProducerConfig config;
+      config.transactional_id = "slow";
+      auto producer = self.client.producer(config).value();
+      EXPECT_TRUE(producer.init_transactions().ok() && producer.begin_transaction().ok() &&
+                  producer.send_sync({"plain", 0, "k", "slow", {}, {}}).ok());
+      self.runtime->pause(30'000);
+      EXPECT_TRUE(producer.commit_transaction().ok());
+    });
+    story.west.run_ms(10'000);
+    story.reach(story.west, LinkAction::kPromote, "promoted");
+    story.west.run_ms(30'000);
+    story.compare(true);
+    const auto next = story.put(story.west, "plain", "k", "next");
+    story.expect(next.ok() && *next == 3, "offsets do not continue after a promotion");
+    story.append({"late"});
+    story.expect_reason(story.west, "topic plain has grown by 1 offset at the source");
+    EXPECT_TRUE(story.east.admin().create_topic({"new", 1, 0, {}}).ok());
+    EXPECT_TRUE(story.put(story.east, "new", "k", "late").ok());
+    story.expect_reason(story.west, "topic new has grown by 1 offset at the source");
+    story.reach(story.west, LinkAction::kDelete, "promoted");
+    story.west.expect_healthy();
+    return story.violations();
+  });
 }
 
 TEST(Link, OffsetsAreCappedAndRewoundButNeverReplaceLocalOnes) {
@@ -297,7 +296,7 @@ TEST(Link, ATruncatedSourceDeletesNothingOfTheCopyAndCannotContinueIt) {
   story.is_cut = false;
   story.expect_reason(story.west, "plain/0 at offset 3 for link l: the source was truncated");
   story.west.run_ms(20'000);
-  EXPECT_EQ(story.west.admin().describe_topic("plain")->partitions.at(0).start, 0);
+  EXPECT_EQ(story.west.admin().describe_topic("plain").value().partitions.at(0).start, 0);
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
@@ -312,7 +311,7 @@ TEST(Link, RecordsThatTheSourceStillHadOutliveThePromotion) {
   ASSERT_TRUE(story.west.admin().delete_queue("q").ok());
   const auto start_after = [&](int64_t ms) {
     story.west.run_ms(ms);
-    return story.west.admin().describe_topic("plain")->partitions.at(0).start;
+    return story.west.admin().describe_topic("plain").value().partitions.at(0).start;
   };
   EXPECT_EQ(start_after(40'000), 0);
   EXPECT_EQ(start_after(120'000), 1);

@@ -99,7 +99,7 @@ client::Result<int64_t> LinkedClusters::put(SimCluster& cluster, const std::stri
   client::Result<int64_t> offset = -1;
   run(cluster, [&](client::Client& client) {
     const auto ack =
-        client.producer({})->send_sync({topic, 0, key, value, {}, SimClock::kWallStartMs});
+        client.producer({}).value().send_sync({topic, 0, key, value, {}, SimClock::kWallStartMs});
     offset = ack.ok() ? client::Result<int64_t>(ack->offset) : ack.error();
   });
   return offset;

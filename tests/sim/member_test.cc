@@ -151,8 +151,9 @@ std::vector<std::string> session_ends_during_assignment() {
   const auto is_stale = [&](const Tenure& one) { return one.where == where && one.start == 20; };
   story.expect(std::any_of(tenures.begin() + before, tenures.end(), is_stale),
                "the paused member did not resume with its old start");
-  story.expect(story.cluster.admin().describe_group(SimMember::kGroup)->offsets.at(where) == 40,
-               "the paused member changed the successor's offset");
+  story.expect(
+      story.cluster.admin().describe_group(SimMember::kGroup).value().offsets.at(where) == 40,
+      "the paused member changed the successor's offset");
   return story.end();
 }
 

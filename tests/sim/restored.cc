@@ -45,7 +45,10 @@ bool restore_through_crashes(SimCluster& cluster, SimBucket& bucket, const store
 bool read_restored(SimCluster& cluster, client::Client& client, const Place& where,
                    Restored::Partition& partition) {
   auto consumer = client.consumer({}).value();
-  if (!client.producer({})->send_sync({where.topic, where.partition, kProbe, "", {}, {}}).ok())
+  if (!client.producer({})
+           .value()
+           .send_sync({where.topic, where.partition, kProbe, "", {}, {}})
+           .ok())
     return false;
   const auto ends = consumer.ends({where});
   if (!ends.ok()) return false;
@@ -79,7 +82,7 @@ bool read_restored(SimCluster& cluster, client::Client& client, const store::Res
   for (const auto& group : *groups) {
     client::ConsumerConfig config;
     config.group_id = group.name;
-    const auto offsets = client.consumer(config)->committed(names);
+    const auto offsets = client.consumer(config).value().committed(names);
     if (!offsets.ok()) return false;
     restored.offsets[group.name] = *offsets;
   }

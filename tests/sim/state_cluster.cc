@@ -216,7 +216,7 @@ void StateCluster::observe_applications(StateFacts& facts) {
     for (const auto& group : *groups) {
       client::ConsumerConfig config;
       config.group_id = group.name;
-      const auto offsets = client.consumer(config)->committed({"orders"});
+      const auto offsets = client.consumer(config).value().committed({"orders"});
       if (!offsets.ok()) return expect(false, "cannot fetch offsets: " + offsets.error().text);
       for (const auto& [where, offset] : *offsets)
         facts[{"group", group.name, "offset"}] = std::to_string(offset);

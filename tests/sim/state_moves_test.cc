@@ -128,10 +128,10 @@ TEST_P(StateMoves, TwoRestoresOfTheClusterKeepEverythingAndRaiseTheEpochs) {
   const TopicId first_id = world.catalog().topic_named("jobs")->id;
 
   StateCluster small(1, options(1, false));
-  client::StatePlan plan = small.restore({"", world.cluster.admin().backup({})->archive});
+  client::StatePlan plan = small.restore({"", world.cluster.admin().backup({}).value().archive});
   small.create_point();
   StateCluster large(2, options(3, false));
-  large.restore({"", small.cluster.admin().backup({})->archive});
+  large.restore({"", small.cluster.admin().backup({}).value().archive});
 
   EXPECT_GT(epoch_of(small), epoch_of(world) + 1'000'000);
   EXPECT_GT(epoch_of(large), epoch_of(small));

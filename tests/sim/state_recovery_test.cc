@@ -101,7 +101,7 @@ TEST_F(StateRecovery, ATopicThatExceededItsRecoveredLimitKeepsItsRecordsUntilThe
   ASSERT_TRUE(
       admin().alter_topic({"orders", {{"retention.bytes", "30000"}}, {"retention.ms"}}).ok());
   world->cluster.run_ms(5000);
-  EXPECT_GT(admin().describe_topic("orders")->partitions[0].start, 500);
+  EXPECT_GT(admin().describe_topic("orders").value().partitions[0].start, 500);
   world->cluster.expect_healthy();
 }
 
@@ -145,7 +145,7 @@ TEST_F(StateRecovery, ThePlanNamesOnlyTheGroupsThatCanRepeat) {
   world->produce("orders", 10, 10);
   ASSERT_TRUE(admin().create_topic({"table", 1, 3, {{"cleanup.policy", "compact"}}}).ok());
   world->run([](client::Client& client) {
-    EXPECT_TRUE(client.producer({})->send_sync({"table", 0, "key", "1", {}, {}}).ok());
+    EXPECT_TRUE(client.producer({}).value().send_sync({"table", 0, "key", "1", {}, {}}).ok());
   });
   commit("finished", 22);
   stop(3);
@@ -317,7 +317,7 @@ TEST_F(StateRecovery, APartitionThatOnlyTheRestorePointHasUsesNoOffsetTwice) {
   const auto send = [&] {
     int64_t offset = -1;
     world->run([&](client::Client& client) {
-      offset = client.producer({})->send_sync({"orders", 1, {}, "1", {}, {}}).value().offset;
+      offset = client.producer({}).value().send_sync({"orders", 1, {}, "1", {}, {}}).value().offset;
     });
     return offset;
   };
@@ -389,7 +389,7 @@ TEST_F(StateRecovery, ACancelledRestoreShowsInHealthUntilItsTopicIsDeleted) {
 
 TEST_F(StateRecovery, AnAdoptionIncludesWhatItsArchivesClusterHadAdopted) {
   begin();
-  const std::string first = admin().backup({})->archive;
+  const std::string first = admin().backup({}).value().archive;
   const auto adopt = [](StateCluster& one, const std::string& archive) {
     one.restore({"", archive});
     one.create_point();
@@ -400,7 +400,7 @@ TEST_F(StateRecovery, AnAdoptionIncludesWhatItsArchivesClusterHadAdopted) {
   StateCluster second(1, StateCluster::options(1, bucket)),
       third(2, StateCluster::options(1, bucket));
   adopt(second, first);
-  adopt(third, second.cluster.admin().backup({})->archive);
+  adopt(third, second.cluster.admin().backup({}).value().archive);
 
   EXPECT_EQ(broker::other_archives(third.catalog()).adopted.size(), 2U);
   EXPECT_TRUE(broker::other_archives(third.catalog()).adopted.contains(first));

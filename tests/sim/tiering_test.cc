@@ -194,8 +194,9 @@ std::vector<std::string> transactions_span_evictions() {
   });
   story.expect_soon([&] { return writer.has_ended; }, "the producer hangs");
   story.wait_ms(5000);
-  story.expect(story.cluster.admin().describe_topic("u")->partitions.at(0).local_start == 123,
-               "records stay local");
+  story.expect(
+      story.cluster.admin().describe_topic("u").value().partitions.at(0).local_start == 123,
+      "records stay local");
   return story.expect_readable(40, "u");
 }
 
@@ -278,7 +279,7 @@ TEST(Tiering, TheOffsetJumpOfARestoredTopicExpiresNothing) {
     ClientProcess writer(story.cluster, Dice(1), 99);
     writer.start([&](ClientProcess&) {
       for (int i = 0; i < 100; ++i)
-        CHECK(writer.client.producer({})->send_sync({"u", 0, "", "v", {}, {}}).ok());
+        CHECK(writer.client.producer({}).value().send_sync({"u", 0, "", "v", {}, {}}).ok());
     });
     story.wait_ms(20'000);
     return story.expect_readable(150, "u");
@@ -294,7 +295,8 @@ TEST(Tiering, ARestoreNamesAMissingPage) {
   story.restore_as("u");
   EXPECT_NE(story.cluster.admin()
                 .backup({})
-                ->restore->error.value_or(client::Error{})
+                .value()
+                .restore->error.value_or(client::Error{})
                 .text.find("-page-"),
             std::string::npos);
 }

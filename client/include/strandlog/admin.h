@@ -30,8 +30,7 @@ struct QueueSpec {
   std::string name;
   std::vector<std::string> topics;
   /// Group configs, such as share.auto.offset.reset. Those that are left out get the defaults of
-  /// `strandlog queue create` for retries, locks and retention. A dead-letter topic must be created
-  /// separately.
+  /// `strandlog queue create`. A dead-letter topic must be created separately.
   std::map<std::string, std::string> configs = {};
 };
 
@@ -57,6 +56,13 @@ struct QueueDescription : QueueSpec {
   uint32_t members = 0;
   QueueProgress total = {};
   std::map<TopicPartition, Partition> partitions = {};
+};
+
+struct QueueRewind {
+  std::string name;
+  std::map<TopicPartition, int64_t> offsets;
+  bool skips_jobs = false;  ///< otherwise, an unfinished job before an offset is kConflict
+  bool dry_run = false;
 };
 
 struct QueueChange {
@@ -555,6 +561,9 @@ class STRANDLOG_API Admin {
   /// A redrive reports the expired and forgotten jobs until this call. It removes all forgotten
   /// ones, and the expired ones among `expired`.
   Result<void> forget_expired_jobs(const std::string& queue, const std::vector<JobRange>& expired);
+  /// Delivers the records from the offsets on again, and keeps the dead jobs before them. kConflict
+  /// while the queue has workers. A failure may have moved some partitions: call it again.
+  Result<QueueDescription> rewind_queue(const QueueRewind& rewind);
   /// Ends the waiting and delayed jobs, and returns their number. It deletes no records.
   Result<uint64_t> purge_queue(const std::string& name);
   /// The same for the dead jobs, which a redrive then no longer returns.

@@ -49,6 +49,8 @@ class Producer;
 class Consumer;
 class QueueConsumer;
 class Admin;
+class Replay;
+struct ReplaySpec;
 struct ProducerConfig;
 struct ConsumerConfig;
 
@@ -70,6 +72,9 @@ class STRANDLOG_API Client {
   /// Admin::list_jobs() shows `worker`, such as a host name and a process ID, instead of the client
   /// ID.
   Result<QueueConsumer> queue_consumer(const std::string& queue, const std::string& worker);
+  /// Plans it. kOutOfRange if its start is deleted, kInvalidArgument for swapped bounds, and
+  /// kConflict where the spec needs `retarget` or `force`.
+  Result<Replay> replay(ReplaySpec spec);
   Admin admin();
   /// By address. Like all statistics, it sends no request.
   std::map<std::string, BrokerStatistics> statistics() const;

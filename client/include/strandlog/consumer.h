@@ -5,8 +5,10 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "strandlog/bound.h"
 #include "strandlog/client.h"
 #include "strandlog/producer.h"
 
@@ -90,6 +92,16 @@ struct ConsumedRecord {
   std::optional<std::string> key;
   std::optional<std::string> value;
   std::vector<Header> headers;
+  /// When the leader appended it. Compaction does not keep that.
+  std::optional<int64_t> append_time_ms = {};
+
+  /// The value of the last header with this key. Nothing if there is none, or its value is null.
+  std::optional<std::string_view> header(std::string_view name) const {
+    for (auto one = headers.rbegin(); one != headers.rend(); ++one) {
+      if (one->key == name) return one->value;
+    }
+    return std::nullopt;
+  }
 };
 
 /// Hears what a member of a group reads, and decides nothing. Called by poll(), on its thread: it
@@ -154,8 +166,8 @@ class STRANDLOG_API Consumer {
   /// after subscribe(), nor the other way round.
   Result<void> assign(const std::map<TopicPartition, Position>& positions);
   /// Joins the group of group.id, which shares the partitions of these topics evenly among its
-  /// members, and takes them back one by one as others come and go. What begins with ^ is a POSIX
-  /// extended expression for all topics that match it, now or later. kNotFound for another that
+  /// members, and takes them back one by one as others come and go. What begins with ^ is an RE2
+  /// expression for all topics that match it, now or later. kNotFound for another that
   /// does not exist; where no broker can be asked within request_timeout, it is waited for. Of one
   /// that is deleted later poll() tells once, as an event of kNotFound. Where
   /// the group has committed, reading begins there; poll() reports an offset outside the log as
@@ -173,6 +185,12 @@ class STRANDLOG_API Consumer {
   /// As commit(), without waiting: `done` is called once, on the library's thread, unless the
   /// consumer ends before. A second thread is refused at once, on its own.
   void commit_async(std::function<void(Result<void>)> done = {});
+  template <class = void>  // so that commit_async({}) is not ambiguous
+  void commit_async(const std::map<TopicPartition, int64_t>& offsets) {
+    commit_async(offsets, {});
+  }
+  void commit_async(const std::map<TopicPartition, int64_t>& offsets,
+                    std::function<void(Result<void>)> done);
   /// What group.id has committed, of these topics; confirmed by a majority. With kReadCommitted it
   /// waits up to request_timeout for transactions that have sent offsets, then fails with kTimeout.
   Result<std::map<TopicPartition, int64_t>> committed(const std::vector<std::string>& topics);
@@ -203,6 +221,17 @@ class STRANDLOG_API Consumer {
   /// The offsets that positions mean now: what assign() would begin at.
   Result<std::map<TopicPartition, int64_t>> offsets(
       const std::map<TopicPartition, Position>& positions);
+  /// The offsets that a bound means now. Its end is that of ends(). An offset stays as it is.
+  Result<std::map<TopicPartition, int64_t>> find(const std::vector<TopicPartition>& partitions,
+                                                 const Bound& bound);
+  /// The same for where a read begins. kOutOfRange for an offset that a partition does not have,
+  /// and if records from that time on were deleted. With `skip_deleted`, it takes the first kept
+  /// one.
+  Result<std::map<TopicPartition, int64_t>> find_start(
+      const std::vector<TopicPartition>& partitions, const Bound& bound, bool skip_deleted = false);
+  /// Moves each offset over that many records, or back if it is negative, within its partition.
+  Result<std::map<TopicPartition, int64_t>> shift(const std::map<TopicPartition, int64_t>& offsets,
+                                                  int64_t records);
   /// Does what the destructor does, within `timeout` and also after Client::interrupt(): waits for
   /// the commits in flight, auto-commits, and leaves the group. Call commit() first if the last
   /// poll's records are processed. It returns the error of a commit that fails meanwhile or was
@@ -217,6 +246,7 @@ class STRANDLOG_API Consumer {
 
  private:
   friend class Client;
+  friend class RangeReader;
   class Impl;
   explicit Consumer(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

@@ -98,8 +98,9 @@ class STRANDLOG_API Producer {
   };
   Producer(Producer&&) noexcept;
   Producer& operator=(Producer&&) noexcept;
-  /// Closes with 5 s of patience, unless it is closed already. In a callback it does not wait:
-  /// another thread closes it, and callbacks of what was sent may still come.
+  /// Closes it, and waits for its records until their delivery timeout. After Client::interrupt(),
+  /// or to abort a transaction, it waits for 5 s at most. In a callback it does not wait: another
+  /// thread closes it, and callbacks of what was sent may still come.
   ~Producer();
 
   /// Accepts one record; waits up to max_block for buffer space (kBusy after it) and for what is
@@ -142,6 +143,7 @@ class STRANDLOG_API Producer {
 
  private:
   friend class Client;
+  friend class RecordCopier;
   class Impl;
   explicit Producer(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

@@ -96,8 +96,10 @@ class [[nodiscard]] Result {
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
   T operator*() && { return std::move(*this).value(); }
-  T* operator->() { return &value(); }
-  const T* operator->() const { return &value(); }
+  T* operator->() & { return &value(); }
+  const T* operator->() const& { return &value(); }
+  /// A loop over `consumer.poll()->records` would outlive them. Write `poll().value().records`.
+  void operator->() const&& = delete;
   const Error& error() const {
     if (ok()) strandlog_detail::misused_result("it holds no error");
     return *std::get_if<1>(&state_);
