@@ -47,7 +47,6 @@ strandlog_library(tools
     cli/frame/ask.cc
     cli/frame/command.cc
     cli/frame/interrupt.cc
-    cli/frame/last_records.cc
     cli/frame/nouns.cc
     cli/frame/output.cc
     cli/frame/position.cc
@@ -66,10 +65,10 @@ strandlog_library(tools
     cli/queue/letter_copier.cc
     cli/queue/queue.cc
     cli/queue/redrive.cc
+    cli/queue/rewind.cc
     cli/queue/work.cc
     cli/records/bench.cc
     cli/records/bench_latency.cc
-    cli/records/bookmark.cc
     cli/records/consume.cc
     cli/records/decode_options.cc
     cli/records/input_warnings.cc
@@ -80,9 +79,12 @@ strandlog_library(tools
     cli/records/misses.cc
     cli/records/open_transactions.cc
     cli/records/partitioners.cc
-    cli/records/printing.cc
+    cli/records/following.cc
+    cli/records/json_filter.cc
     cli/records/produce.cc
-    cli/records/range_reader.cc
+    cli/records/range_printer.cc
+    cli/records/reader_watch.cc
+    cli/records/receipt.cc
     cli/records/record_format.cc
     cli/records/record_view.cc
     cli/records/replay.cc

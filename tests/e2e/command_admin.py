@@ -159,7 +159,7 @@ def test_offsets_are_shifted_and_deleted_alike_by_the_command_and_the_api(k):
     text(k, "offsets", "set", "by-command", "--to", "end", "--yes", code=2)
 
 
-def test_a_shift_over_a_marker_says_that_it_skips_no_record(k):
+def test_a_shift_counts_records_and_not_markers(k):
     k.on_cluster("topic", "create", "marked")
     producer = confluent_kafka.Producer({"bootstrap.servers": k.kafka_servers, "transactional.id": "x"})
     producer.init_transactions(c.DEADLINE)
@@ -168,8 +168,9 @@ def test_a_shift_over_a_marker_says_that_it_skips_no_record(k):
         producer.produce("marked", "x")
         producer.commit_transaction(c.DEADLINE)
     k.on_cluster("offsets", "set", "skipper", "marked", "--to", "start", "--yes")
-    shift = ("offsets", "set", "skipper", "marked", "--shift-by", "1", "--yes")
-    c.same(["skips no record in marked/0" in text(k, *shift) for _ in range(2)], [False, True])
+    k.on_cluster("cat", "marked")  # it waits for the last marker
+    shift = ("offsets", "set", "skipper", "marked", "--yes")
+    c.same([k.json(*shift, f"--shift-by={by}")[0]["offset"] for by in (1, 1, 1, -1, -1)], [1, 3, 4, 2, 0])
 
 
 def test_connections_and_members_are_named_until_they_leave(k):

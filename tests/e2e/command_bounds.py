@@ -2,6 +2,7 @@
 """A read with an end is complete, or says what cut it short."""
 
 import subprocess
+import time
 
 import cases
 import cluster as c
@@ -35,20 +36,18 @@ def test_a_transaction_that_stays_open_is_reported(k):
     for command, code in (
         ("replay stuck --wait-timeout 1s --name first", 7),
         ("replay stuck --wait-timeout 1s --to 8", 7),
-        ("consume stuck --wait-timeout 1s --to @2100-01-01T00:00:00Z", 7),
+        (f"consume stuck --wait-timeout 1s --to @{int(time.time() * 1000) + 500}", 7),
         ("cat stuck --wait-timeout 1s", 7),
-        ("cat stuck", 0),
-        ("consume stuck -g reader --follow=false", 0),
+        ("tail stuck --follow=false --wait-timeout 1s", 7),
+        ("consume stuck -g reader --follow=false --wait-timeout 3s", 7),
     ):
         done = k.on_cluster(*command.split(), code=code)
         c.same(done.stdout, b"early\n" * 3, command)
         c.require(b"open transaction ends the read of stuck/0 at offset 3" in done.stderr, done.stderr)
-    done = k.on_cluster("tail", "stuck", "--follow=false")
-    c.same(done.stdout, b"early\n" * 3)
-    c.require(b"open transaction ends the read of stuck/0 at offset 3 of 9" in done.stderr, done.stderr)
     for command in ("consume stuck --to 3", "cat stuck -n 2", "cat stuck --read-uncommitted"):
         c.same(k.on_cluster(*command.split()).stderr, b"", command)
-    c.same(k.on_cluster("consume", "stuck", "--from", "-2", "--to", "end").stdout, b"early\n" * 2)
+    last = k.on_cluster("consume", "stuck", "--from", "-2", "--to", "end", "--wait-timeout", "1s", code=7)
+    c.same(last.stdout, b"early\n" * 2)
     k.on_cluster("replay", "stuck", "--from", "end", "--name", "second", "--wait-timeout", "1s", code=7)
     producer.abort_transaction(c.DEADLINE)
     c.same(k.on_cluster("replay", "stuck", "--name", "second").stdout, b"late\n" * 5)
@@ -73,12 +72,12 @@ def test_a_range_of_timestamps_includes_those_that_are_out_of_order(k):
     to = ("--to", "record-time:1800000005")
     for command in ("consume", "replay"):
         c.same(k.on_cluster(command, "shuffled", *to).stdout.split(), [b"1", b"2", b"3"])
-    named = k.on_cluster("replay", "shuffled", *to, "--name", "steps")
+    named = k.on_cluster("replay", "shuffled", *to, "--name", "steps", code=7)
     c.require(named.stdout == b"1\n" and b"earlier record at offset 2 waits" in named.stderr, named)
     c.same(k.on_cluster("replay", "shuffled", "--name", "steps").stdout.split(), [b"9", b"2", b"5", b"3"])
 
 
-@pytest.mark.parametrize("mode", [(), ("--exactly-once",)])
+@pytest.mark.parametrize("mode", [(), ("--exactly-once=false",)])
 def test_a_name_belongs_to_its_target(k, mode):
     source, first, second = (f"{name}{len(mode)}" for name in ("source", "first", "second"))
     k.on_cluster("topic", "create", source, first, second)
@@ -93,7 +92,8 @@ def test_a_name_belongs_to_its_target(k, mode):
     c.same([k.on_cluster("cat", topic).stdout for topic in (first, second)], [b"one\n", b"two\n"])
     for verb in ("delete", "create"):
         k.on_cluster("topic", verb, second)
-    c.require(b"was created again" in k.on_cluster(*replay, "--into", second, *mode).stderr, "no warning")
+    refused = k.on_cluster(*replay, "--into", second, *mode, code=6)
+    c.require(b"was created again" in refused.stderr, refused)
 
 
 def test_each_partition_of_a_name_has_its_own_target(k):

@@ -29,9 +29,11 @@ def test_every_position():
     same(n("--from", "10", "-n", "3"), [10, 11, 12])
     same(n("-n", "0"), [])
     for to, wanted in (("50", range(20, 50)), ("end", range(20, 100)), ("-10", range(20, 90)),
-                       ("+30", range(20, 30)), ("start", []), ("20", []), ("5", [])):
+                       ("+30", range(20, 30)), ("20", [])):
         got = run("consume", t, "--from", "20", "--to", to).lines()
         same(list(map(int, got)), list(wanted), f"--to {to}")
+    for to in ("start", "5"):
+        holds("swapped", run("consume", t, "--from", "20", "--to", to, code=2).err)
     same(len(run("consume", t, "-g", "thirty", "-n", "30").lines()), 30)
     same(n("--from", "group:thirty"), list(range(30, 100)))
     same(n("--from", "20", "--follow=false"), list(range(20, 100)))
@@ -153,7 +155,7 @@ def test_consume_forms():
     same(run("cat", t, "-o", "names").lines(), [f"{t}/0/0".encode(), f"{t}/0/1".encode()])
     array = run("cat", t, "-o", "json").json()
     same(array, records(t))
-    same(sorted(array[0]), ["headers", "key", "offset", "partition", "timestamp", "topic", "value"])
+    same(sorted(array[0]), "append_time headers key offset partition timestamp topic value".split())
     c.require(re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", array[0]["timestamp"]), array)
     holds(f"{t}/0: from 0 to 2", run("cat", t, "-v").err)
 

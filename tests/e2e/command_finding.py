@@ -119,8 +119,8 @@ def test_format_takes_the_name_of_a_format(k):
     as_member = lines(k, "consume", "formats", "-g", "export", "--follow=false", "--format", "jsonl")
     c.same(as_member, lines(k, "cat", "formats", "-o", "jsonl"))
     c.same(lines(k, "cat", "formats", "-f", "json"), lines(k, "cat", "formats", "-o", "json"))
-    word = k.on_cluster("cat", "formats", "-f", "csv")
-    c.require(word.stdout == b"csvcsv" and b"names no field" in word.stderr, word)
+    word = k.on_cluster("cat", "formats", "-f", "csv", code=2)
+    c.require(word.stdout == b"" and b"names no field" in word.stderr, word)
 
 
 @pytest.mark.parametrize(
@@ -154,7 +154,8 @@ def test_a_download_of_the_console_can_be_produced_again(k):
         browser.shows("2 found")
         browser.press("Download")
         produce(k, "again", browser.downloaded("saved.jsonl"), "--format", "jsonl", "--create")
-    c.same([one | {"topic": "saved"} for one in k.json("cat", "again")], k.json("cat", "saved"))
+    apart = {"topic": None, "append_time": None}
+    c.same(*([one | apart for one in k.json("cat", topic)] for topic in ("again", "saved")))
 
 
 if __name__ == "__main__":

@@ -37,7 +37,7 @@ def test_keyed_lines_are_read_as_text_or_warned_of():
         name = topic()
         done = run("produce", name, "-K", ":", "--tombstone", "--text", stdin=data)
         same((pairs(name), "warning" in done.err), ([("anna", "größe"), ("bob", None)], False))
-        warned = run("produce", name, "-K", ":", stdin=data).err
+        warned = run("produce", name, "-K", ":", "--allow-keyless", stdin=data).err
         same("warning: line 1" in warned and "--text" in warned, number > 0, warned)
 
 
@@ -61,19 +61,24 @@ def test_json_lines_are_read_as_text():
         same(pairs(name), [("k", "ö"), (None, "2")])
 
 
-def test_separators_are_found_or_warned_of():
+def test_separators_are_found_or_refused():
     name = topic()
     run("produce", name, "-K", r"\x1f", stdin=b"k\x1fv\n")
     same(pairs(name), [("k", "v")])
-    holds("line 2 has no separator", run("produce", name, "-K", ",", stdin=b"a,b\nc;d\n").err)
+    holds("line 1 has no separator", run("produce", name, "-K", ":", "-q", stdin=b"a,b\n", code=2).err)
+    holds("line 3 has no separator", run("produce", name, "-K", ",", stdin=b"a,b\n\nc;d\ne,f\n", code=7).err)
+    run("produce", name, "-K", ",", "--allow-keyless", stdin=b"c;d\n")
+    same(pairs(name), [("k", "v"), ("a", "b"), (None, "c;d")])
 
 
-def test_copied_partition_numbers_are_warned_of():
+def test_copied_partition_numbers_must_fit_their_keys():
     source, target = topic(2), topic(6)
     keys = b"".join(b"k%d:v\n" % i for i in range(12))
     run("produce", source, "-K", ":", stdin=keys)
     export = run("cat", source, "-o", "jsonl").out
-    holds("--ignore-partition", run("produce", topic(6), "--format", "jsonl", stdin=export).err)
+    refused = run("produce", topic(6), "--format", "jsonl", stdin=export, code=None)
+    same((refused.code in (2, 7), "--ignore-partition" in refused.err), (True, True))
+    run("produce", topic(6), "--format", "jsonl", "--keep-partition", stdin=export)
     same("warning" in run("produce", topic(2), "--format", "jsonl", stdin=export).err, False)
     run("produce", target, "--format", "jsonl", "--ignore-partition", stdin=export)
     run("produce", target, "-K", ":", stdin=keys)
@@ -161,7 +166,7 @@ def test_unread_output_is_not_committed():
         except subprocess.TimeoutExpired:
             pass  # it waits for its reader
         os.close(reader)
-        end(process, 0)
+        holds("the reader has closed the output", end(process, 1)[0].err)
         same(len(run(*words).lines()), 100)
         same(run(*words).lines(), [])
 

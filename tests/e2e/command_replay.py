@@ -39,7 +39,7 @@ def test_a_range_is_replayed():
     run("replay", t, "--from", "3", code=3)
     for i in range(3):  # by a name it goes on where it was
         holds(f"{0 if i else 6} records", run("replay", t, "--into", again, "--name", "copy").err)
-    bare = lambda name: [{k: v for k, v in r.items() if k != "topic"} for r in records(name)]
+    bare = lambda name: [{k: v for k, v in r.items() if k not in ("topic", "append_time")} for r in records(name)]
     sort = lambda rows: sorted(rows, key=lambda r: (r["partition"], r["offset"]))
     same(sort(bare(again)), sort(bare(t)), "keys, headers, timestamps and places are kept")
 
@@ -84,7 +84,7 @@ def test_an_interrupted_replay_goes_on():
     copied = lambda: sorted(map(int, values(copy)))
     saved = lambda: sum(o["offset"] for o in json.loads(
         run("offsets", "get", "replay.on", "-o", "json", code=None).out or "[]"))
-    again = lambda: start("replay", t, "--into", copy, "--name", "on", "--speed", "0.5x")
+    again = lambda: start("replay", t, "--into", copy, "--name", "on", "--speed", "0.5x", "--exactly-once=false")
     replay = again()
     c.wait_for("it is at it", lambda: len(copied()) > 1000)
     replay.send_signal(signal.SIGINT)
@@ -97,7 +97,7 @@ def test_an_interrupted_replay_goes_on():
     replay.kill()
     replay.communicate()
     known, given = saved(), len(copied())
-    run("replay", t, "--into", copy, "--name", "on")
+    run("replay", t, "--into", copy, "--name", "on", "--exactly-once=false")
     all_ = copied()
     same(sorted(set(all_)), list(range(50_000)), "some were left out")
     c.require(len(all_) - 50_000 <= given - known, f"{len(all_)} records, {given - known} forgotten")
@@ -137,10 +137,15 @@ def test_a_name_counts_more_than_from():
     holds("1 of 2 partitions is new to \"part\"", again.err)
     same(len(again.lines()), 5)
     run("topic", "trim", t, "-p", 1, "--before", 12, "--yes")
-    again = run("replay", t, "--name", "new", code=7)
-    same(len(again.lines()), 1, "two of three are trimmed")
-    holds(f"gap: {t}/1 offsets 10 to 12 cannot be read", again.err)
+    for _ in range(2):
+        holds(f"deleted offsets 10 to 12 of {t}/1", run("replay", t, "--name", "new", code=3).err)
+    same(given("new", "--skip-deleted"), 1, "two of three are trimmed")
     same(given("new"), 0)
+    run("topic", "add-partitions", t, "-p", 3)
+    more(2, 4)
+    same(given("new", "--from", "end"), 4, "an added partition")
+    holds("already past", run("replay", t, "--name", "new", "--to", "@-1h", code=6).err)
+    holds("in the future", run("replay", t, "--to", "@2100-01-01", code=3).err)
 
 
 def test_a_replay_ends_at_a_record_that_is_refused():
@@ -152,14 +157,15 @@ def test_a_replay_ends_at_a_record_that_is_refused():
     produce(t, random.Random(7).randbytes(5000).hex().encode())
     produce(t, b"behind\n" * 1000)
     copied = []
+    replay = ("replay", t, "--into", narrow, "--name", "refused", "--exactly-once=false")
     for _ in range(3):
-        again = run("replay", t, "--into", narrow, "--name", "refused", code=1)
+        again = run(*replay, code=1)
         holds(f"{t}/0 at 1000: ", again.err)
         copied.append(values(narrow))
     same(copied[0][:1000], small)
     same(copied[1:], copied[:1] * 2, "later runs copied more")
     run("topic", "set", narrow, "max.message.bytes=20000")
-    run("replay", t, "--into", narrow, "--name", "refused")
+    run(*replay)
     same(values(narrow)[len(copied[0]):], values(t)[1000:], "it went on at that record")
 
 

@@ -86,7 +86,10 @@ def test_each_command_decodes():
             same((stopped.returncode > 0, stopped.stdout), (True, b""))
             registry.proxy_errors = [503]
             same(k.on_cluster(*words, *registry.flags).stdout.decode(), f"{CITY}\n" * 3)
-        k.on_cluster("replay", "t", "--into", "mixed", *registry.flags, code=2)
+        k.on_cluster("topic", "create", "selected")
+        k.on_cluster("replay", "t", "--into", "selected", "--field", "city=Köln", *registry.flags)
+        same(k.on_cluster("cat", "selected").stdout, k.on_cluster("cat", "t").stdout)
+        same(k.on_cluster("cat", "mixed", "--field", "city!=x", *registry.flags, code=7).stdout, b"plain\n")
         k.on_cluster("cat", "t", "--decode", code=2)
         with_password = registry.url.replace("//", "//app:secret@")
         refused = k.on_cluster("cat", "t", "--decode", "--schema-registry", with_password, code=2)

@@ -35,7 +35,7 @@ def kafka_fetch(log):
 def offset_lookups(log):
     same(log.offset_at(LATEST), log.end())
     same(log.printed("consume", f"--from={log.offset_at(EARLIEST)}", "--to=end"), log.values)
-    same(log.printed("consume", "--from=@1", "--to=end"), log.values)
+    same(log.printed("consume", "--from=@1", "--skip-deleted", "--to=end"), log.values)
     same(log.printed("consume", f"--from=@{int(time.time()) + 3600}", "--to=end"), [])
 
 
@@ -76,11 +76,9 @@ def tail(log):
 
 
 def relative_positions(log):
-    """-N counts offsets, apart from those of a gap."""
-    if log.name in ("markers", "compacted", "skipped-compacted") or log.name.startswith("copied"):
-        return
     for count in range(1, len(log.values) + 2):
         same(log.printed("consume", f"--from=-{count}", "--to=end"), log.values[-count:])
+    same(log.printed("consume", "--from=+3", "--to=end"), log.values[3:])
 
 
 def console(log):

@@ -19,6 +19,7 @@ add_library(fuzz_entries STATIC
   archive.cc decoding.cc queue_state.cc ${queue_sources} source.cc ${link_sources}
   catalog_state.cc ${PROJECT_SOURCE_DIR}/broker/catalog/state_tables.cc
   ${PROJECT_SOURCE_DIR}/broker/catalog/ended_sessions.cc topic_file.cc
+  json_filter.cc ${PROJECT_SOURCE_DIR}/tools/cli/records/json_filter.cc
   ${PROJECT_SOURCE_DIR}/tools/cli/admin/topic_file.cc ${PROJECT_SOURCE_DIR}/tools/cli/admin/yaml_tree.cc)
 target_link_libraries(fuzz_entries PUBLIC strandlog_flags strandlog_wire strandlog_http_target strandlog_kafka_codec
     strandlog_store strandlog_oauth strandlog_stream_server strandlog_bucket strandlog_protobuf strandlog_source fuzz_world
@@ -51,7 +52,7 @@ if(STRANDLOG_FUZZ)
   foreach(name frame request answer peer_message command catalog_row group_command founding_document
           configuration remembered_stores batch codecs entry journal segment options text kafka_request
           segment_reference http_target credentials log_state queue_state archive transaction_row catalog_state
-      avro protobuf registry source_response source_profile topic_file side_files)
+      avro protobuf registry source_response source_profile topic_file json_filter side_files)
     add_executable(fuzz_${name} fuzz_main.cc)
     target_compile_definitions(fuzz_${name} PRIVATE STRANDLOG_FUZZ_TARGET="${name}")
     target_link_libraries(fuzz_${name} PRIVATE fuzz_entries -fsanitize=fuzzer)

@@ -35,6 +35,7 @@ const std::vector<Target>& targets() {
                                                {"source_response", feed_source_response},
                                                {"source_profile", feed_source_profile},
                                                {"topic_file", feed_topic_file},
+                                               {"json_filter", feed_json_filter},
                                                {"segment_reference", feed_segment_reference},
                                                {"side_files", feed_side_files}};
   return kTargets;

@@ -198,8 +198,8 @@ TEST(CommandParser, TakesTheSpellingsOfOtherTools) {
   EXPECT_EQ(path({"topic", "create", "t", "-c", "a=b"}), "topic create");
   EXPECT_EQ(parse({"--json", "group", "ls"})->format, OutputFormat::kJson);
   EXPECT_THAT(failure({"group", "ls", "--json", "-o", "names"}), HasSubstr("--json cannot"));
-  EXPECT_EQ(parse_position("earliest", 0)->kind, PositionText::Kind::kStart);
-  EXPECT_EQ(parse_position("latest", 0)->kind, PositionText::Kind::kEnd);
+  EXPECT_EQ(parse_position("earliest", 0)->kind, client::Bound::Kind::kStart);
+  EXPECT_EQ(parse_position("latest", 0)->kind, client::Bound::Kind::kEnd);
 }
 
 TEST(CommandParser, TakesTailsFlagForFollowOnlyWhereItCannotBeAFormat) {

@@ -7,11 +7,13 @@
 
 #include <array>
 #include <csignal>
+#include <random>
 
 #include "base/printable.h"
 #include "tools/cli/frame/output.h"
 #include "tools/cli/frame/position.h"
 #include "tools/cli/frame/time_text.h"
+#include "tools/cli/records/json_filter.h"
 #include "tools/cli/records/line_reader.h"
 #include "tools/cli/records/record_format.h"
 
@@ -86,15 +88,18 @@ TEST(LineReader, RefusesALineBeyondItsBound) {
 }
 
 TEST(Position, ReadsItsGrammar) {
-  const client::Ends ends{100, 150};
-  EXPECT_EQ(parse_position("start", 0)->resolve(ends), 100);
-  EXPECT_EQ(parse_position("end", 0)->resolve(ends), 150);
-  EXPECT_EQ(parse_position("120", 0)->resolve(ends), 120);
-  EXPECT_EQ(parse_position("7", 0)->resolve(ends), 7);
-  EXPECT_EQ(parse_position("+5", 0)->resolve(ends), 105);
-  EXPECT_EQ(parse_position("-5", 0)->resolve(ends), 145);
-  EXPECT_EQ(parse_position("+500", 0)->resolve(ends), 150);
-  EXPECT_EQ(parse_position("-500", 0)->resolve(ends), 100);
+  using Kind = client::Bound::Kind;
+  for (const auto& [text, kind, value] :
+       {std::tuple{"start", Kind::kStart, 0},
+        {"end", Kind::kEnd, 0},
+        {"120", Kind::kOffset, 120},
+        {"+5", Kind::kAfterStart, 5},
+        {"-5", Kind::kBeforeEnd, 5},
+        {"@1970-01-01T00:00:01Z", Kind::kTime, 1000},
+        {"record-time:1970-01-01T00:00:02Z", Kind::kRecordTime, 2000}}) {
+    EXPECT_EQ(parse_position(text, 0)->kind, kind) << text;
+    EXPECT_EQ(parse_position(text, 0)->value, value) << text;
+  }
   EXPECT_EQ(parse_position("group:billing", 0)->group, "billing");
 }
 
@@ -112,7 +117,57 @@ client::ConsumedRecord consumed() {
   record.where = {"orders", 2};
   record.offset = 17;
   record.timestamp_ms = 1777889472123;
+  record.append_time_ms = 1777889472124;
   return record;
+}
+
+bool selects_json(const std::vector<std::string>& conditions, const std::string& text) {
+  JsonFilter filter;
+  for (const std::string& condition : conditions)
+    EXPECT_TRUE(filter.add(condition).ok()) << condition;
+  return filter.matches(text).value_or(false);
+}
+
+TEST(JsonFilter, ComparesWholeFields) {
+  const std::string order =
+      R"({"id": 42, "big": 9007199254740993, "code": "42", "a.b": null, "items": [{"sku": "t\u00e9=a"}]})";
+  for (const char* condition :
+       {"id=42", ".id=42", "$.id=42.0", "code=42", R"(code="42")", "/a.b=null",
+        "items.0.sku=t\xc3\xa9=a", "big=9007199254740993", "id!=4", "none!=1"})
+    EXPECT_TRUE(selects_json({condition}, order)) << condition;
+  for (const char* condition : {"id=4", R"(id="42")", "a.b=null", "items.1.sku=x", "items.x=1",
+                                "id.x=42", "big=9007199254740992", "id!=42", "none=null", "id="})
+    EXPECT_FALSE(selects_json({condition}, order)) << condition;
+  EXPECT_TRUE(selects_json({"id=7", "id=42", "code=42"}, order));
+  EXPECT_FALSE(selects_json({"id=42", "code=7"}, order));
+  EXPECT_EQ(JsonFilter().matches(R"({"id": 42)"), std::nullopt);
+  const std::string huge = R"({"id": 12345678901234567890123})";
+  EXPECT_TRUE(selects_json({"id=12345678901234567890123"}, huge));
+  EXPECT_FALSE(selects_json({"id=12345678901234567890124"}, huge));
+  for (const char* condition :
+       {"", "id", "=1", "!=1", "a..b=1", "items[0]=1", "a==1", "a = 1", "a>=1", "/a~2=1"})
+    EXPECT_FALSE(JsonFilter().add(condition).ok()) << condition;
+}
+
+TEST(JsonFilter, ANegationSelectsTheRest) {
+  std::mt19937 random(139);
+  const auto text_of = [&](std::string_view letters) {
+    std::string text(random() % 6, ' ');
+    for (char& letter : text) letter = letters[random() % letters.size()];
+    return text;
+  };
+  size_t matches = 0;
+  for (int i = 0; i < 20'000; ++i) {
+    const std::string path = text_of("aaa0./~$["), value = text_of("11\"[]");
+    JsonFilter equal, unequal;
+    const bool is_valid = equal.add(std::string(path).append("=").append(value)).ok();
+    ASSERT_EQ(unequal.add(std::string(path).append("!=").append(value)).ok(), is_valid) << path;
+    if (!is_valid) continue;
+    const std::string document = R"({"a": [1, {"a": "1"}], "aa": 11, "0": []})";
+    ASSERT_NE(equal.matches(document), unequal.matches(document)) << path << "=" << value;
+    matches += equal.matches(document) == true ? 1 : 0;
+  }
+  EXPECT_GT(matches, 0u);
 }
 
 TEST(RecordJson, HasTheDocumentedShape) {
@@ -122,6 +177,7 @@ TEST(RecordJson, HasTheDocumentedShape) {
   record.headers = {{"h", "v"}, {"n", std::nullopt}};
   EXPECT_EQ(record_json(record),
             R"({"topic":"orders","partition":2,"offset":17,"timestamp":"2026-05-04T10:11:12.123Z",)"
+            R"("append_time":"2026-05-04T10:11:12.124Z",)"
             R"("key":"42","value":"a\"\n","headers":[{"key":"h","value":"v"},)"
             R"({"key":"n","value":null}]})");
 }

@@ -38,10 +38,12 @@ Result<Exit> list_groups(Invocation& invocation) {
   if (!groups.ok()) return explained(invocation, groups.error());
   const bool has_topic = invocation.values.has("topic");
   std::map<std::string, LagTotal> totals;
+  Exit exit = Exit::kDone;
   if (has_topic || invocation.format != OutputFormat::kNames) {
     auto found = lag_totals(invocation, admin);
     if (!found.ok() && has_topic) return found.error();
     if (!found.ok()) print_warning("the lag is unknown: " + found.error().text);
+    if (!found.ok()) exit = Exit::kPartial;
     if (found.ok()) totals = std::move(*found);
   }
   Report report{.document = Json::array()};
@@ -62,7 +64,7 @@ Result<Exit> list_groups(Invocation& invocation) {
   }
   report.table = table.text();
   invocation.print(report);
-  return Exit::kDone;
+  return exit;
 }
 
 Json members_of(const client::GroupDescription& group) {
@@ -170,7 +172,7 @@ std::vector<Command> group_commands() {
        .examples = {"strandlog group list", "strandlog group list --topic orders"},
        .json =
            R"([{"group","members","generation","coordinator","lag"|null,"oldest_unread_ms"|null,"expired"},…])",
-       .exits = asking({}),
+       .exits = asking({{Exit::kPartial, "the groups are listed, but their lag is unknown"}}),
        .handler = list_groups},
       {.path = "group describe",
        .summary =

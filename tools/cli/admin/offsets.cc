@@ -6,7 +6,6 @@
 #include "base/printable.h"
 #include "base/text_file.h"
 #include "tools/cli/frame/ask.h"
-#include "tools/cli/frame/last_records.h"
 #include "tools/cli/frame/time_text.h"
 
 namespace strandlog::tools {
@@ -112,43 +111,22 @@ Result<void> check_topic_choice(const Invocation& invocation) {
   return Error{Code::kInvalidArgument, "--all-topics cannot be used with a TOPIC or -p"};
 }
 
-/// A shift counts offsets, as in Kafka. Markers, aborted records and compaction leave empty ones.
-void warn_of_empty_shifts(const Invocation& invocation, client::Client& client,
-                          const std::map<TopicPartition, client::Ends>& skipped) {
-  auto consumer = client.consumer({});
-  if (!consumer.ok()) return;
-  const auto empty = find_empty_ranges(*consumer, skipped);
-  if (!empty.ok() || empty->empty()) return;
-  const TopicPartition& first = *empty->begin();
-  print_warning(
-      "the shift skips no record in " +
-      (empty->size() > 1 ? counted(empty->size(), "partition") : name_of(first)) +
-      ", because those offsets hold none\n  the next record's offset: strandlog consume " +
-      first.topic + " -p " + std::to_string(first.partition) +
-      " --from group:" + invocation.positionals[0] + " -n 1 -f '%o\\n'");
-}
-
 Result<Exit> shift_offsets(Invocation& invocation) {
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
-  ASSIGN(Offsets offsets, committed_offsets(invocation, admin));
-  ASSIGN(const auto ends, log_ends(client, partitions_in(offsets)));
-  constexpr int64_t kMaxCheckedShift = 100;
-  std::map<TopicPartition, client::Ends> skipped;
-  size_t limited = 0;
-  for (auto& [where, offset] : offsets) {
-    const auto [start, end] = ends.at(where);
-    const int64_t by = invocation.values.integer("shift-by");
-    const int64_t allowed = std::clamp(by, start - offset, std::max(start, end) - offset);
-    limited += allowed != by ? 1 : 0;
-    if (allowed > 0 && allowed <= kMaxCheckedShift && offset >= start)
-      skipped[where] = {offset, offset + allowed};
-    offset += allowed;
-  }
-  if (!skipped.empty()) warn_of_empty_shifts(invocation, client, skipped);
+  ASSIGN(const Offsets committed, committed_offsets(invocation, admin));
+  ASSIGN(auto consumer, lift(client.consumer({})));
+  const int64_t by = invocation.values.integer("shift-by");
+  const auto offsets = lift(consumer.shift(committed, by));
+  if (!offsets.ok()) return explained(invocation, offsets.error());
+  const auto limited = std::ranges::count_if(*offsets, [&](const auto& one) {
+    const int64_t moved = one.second - committed.at(one.first);
+    return by > 0 ? moved < by : moved > by;
+  });
   if (limited > 0)
-    invocation.note("the shift stops at the start or end of " + counted(limited, "partition"));
-  return change(invocation, admin, offsets);
+    invocation.note("the shift stops at the start or end of " +
+                    counted(static_cast<size_t>(limited), "partition"));
+  return change(invocation, admin, *offsets);
 }
 
 Result<Exit> set_offsets(Invocation& invocation) {
@@ -160,7 +138,7 @@ Result<Exit> set_offsets(Invocation& invocation) {
   if (!values.has("to"))
     return Error{Code::kInvalidArgument,
                  "--to POS is missing: the position from which the group should resume"};
-  ASSIGN(const auto position, parse_position(values.text("to"), wall_now_ms()));
+  ASSIGN(const auto position, bound_of(invocation, "to", wall_now_ms()));
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
   std::vector<TopicPartition> partitions;
@@ -171,13 +149,17 @@ Result<Exit> set_offsets(Invocation& invocation) {
     ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[1]));
     ASSIGN(partitions, chosen_partitions(invocation, topic));
   }
-  ASSIGN(const auto ends, log_ends(client, partitions));
-  const auto offsets = offsets_inside(invocation, client, "--to", position, ends);
-  if (!offsets.ok()) return explained(invocation, offsets.error());
-  if (position.kind == PositionText::Kind::kAfterStart && !values.flag("yes"))
+  // A group that is set to the end also passes the records of open transactions.
+  client::ConsumerConfig config;
+  if (position.kind == client::Bound::Kind::kEnd)
+    config.isolation_level = client::IsolationLevel::kReadUncommitted;
+  ASSIGN(auto consumer, lift(client.consumer(config)));
+  ASSIGN(const Offsets offsets, start_offsets(invocation, consumer, partitions, "to", position,
+                                              values.flag("skip-deleted")));
+  if (position.kind == client::Bound::Kind::kAfterStart && !values.flag("yes"))
     invocation.note(
         "+N counts from the start of each partition; to skip N records, use --shift-by N");
-  return change(invocation, admin, *offsets);
+  return change(invocation, admin, offsets);
 }
 
 /// As Admin::delete_offsets() does.
@@ -287,7 +269,7 @@ const char* const kChanged = R"([{"topic","partition","offset"},…])";
 
 ExitMeanings changing_exits() {
   return asking({{Exit::kUsage, "invalid usage, or a dry run (no --yes): nothing changed"},
-                 {Exit::kNotFound, "no such topic or partition, or an offset out of range"},
+                 {Exit::kNotFound, "no such topic or partition, or a position out of range"},
                  {Exit::kConflict, "the group has active members"}});
 }
 
@@ -330,8 +312,9 @@ std::vector<Command> offsets_commands() {
             {.name = "shift-by",
              .type = OptionType::kInteger,
              .unit = "N",
-             .help =
-                 "instead of --to: add this to each committed offset; a negative number goes back"},
+             .help = "instead of --to: skip this many records in each partition; a negative number "
+                     "goes back"},
+            skip_deleted_option(),
             all_topics},
        .positionals = {group, topic},
        .examples = {"strandlog offsets set billing orders --to @-1h",

@@ -169,10 +169,10 @@ Result<void> confirm_cancel(const Invocation& invocation, client::Admin& admin,
     return Error{Code::kConflict, "too late: the replica of " + name_text(name) + " on broker " +
                                       std::to_string(to) + " has become a voter"};
   }
-  print_warning(
-      "the leader has not confirmed it yet, and the move can still complete: see `strandlog "
-      "partition status`");
-  return {};
+  return Error{
+      Code::kTimeout,
+      "the cancellation is stored, but the leader has not confirmed it, and the move can still "
+      "complete: see `strandlog partition status`"};
 }
 
 Result<Exit> cancel(Invocation& invocation) {

@@ -218,11 +218,16 @@ Result<Exit> add_partitions(Invocation& invocation) {
 
 Result<Offsets> offsets_to_trim(const Invocation& invocation, client::Client& client,
                                 const client::TopicSummary& topic) {
-  ASSIGN(const auto position, parse_position(invocation.values.text("before"), wall_now_ms()));
+  ASSIGN(const auto position, bound_of(invocation, "before", wall_now_ms()));
   ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
   ASSIGN(auto consumer, lift(client.consumer({})));
   ASSIGN(const auto ends, lift(consumer.ends(partitions)));
-  return offsets_of(invocation, client, "--before", position, ends);
+  auto offsets = lift(consumer.find(partitions, position));
+  if (!offsets.ok()) return explained_range(invocation, offsets.error());
+  for (auto& [where, offset] : *offsets) {
+    if (position.is_time()) offset = std::min(offset, ends.at(where).end);
+  }
+  return offsets;
 }
 
 Report trim_report(const std::string& name, bool dry_run, const Offsets& before,

@@ -43,10 +43,12 @@ Result<Exit> list_topics(Invocation& invocation) {
   });
   const std::string& order = invocation.values.text("sort");
   TopicSizes sizes;
+  Exit exit = Exit::kDone;
   if (invocation.format != OutputFormat::kNames || order == "size") {
     auto found = topic_sizes(admin);
     if (found.ok()) sizes = std::move(*found);
     if (!found.ok()) print_warning("the sizes are unknown: " + found.error().text);
+    if (!found.ok()) exit = Exit::kPartial;
   }
   const auto rank = [&](const client::TopicSummary& topic) -> uint64_t {
     if (order != "size") return order == "partitions" ? topic.partitions : 0;
@@ -54,7 +56,7 @@ Result<Exit> list_topics(Invocation& invocation) {
   };
   std::ranges::stable_sort(*topics, std::greater(), rank);
   invocation.print(topics_report(*topics, sizes));
-  return Exit::kDone;
+  return exit;
 }
 
 }  // namespace
@@ -75,7 +77,7 @@ Result<TopicSizes> topic_sizes(client::Admin& admin) {
 
 Positional topic_pattern_argument() {
   return {.name = "PATTERN",
-          .help = "only topics whose names contain this regular expression (grep -E syntax)",
+          .help = "only topics whose names contain this regular expression (RE2 syntax)",
           .required = false};
 }
 
@@ -98,7 +100,7 @@ Command topic_list_command() {
       .examples = {"strandlog topic list --sort size", "strandlog topic list '^orders' -o names"},
       .json =
           R"([{"topic","id","partitions","replicas","leaderless","bytes"|null,"remote_bytes"|null},…])",
-      .exits = asking({}),
+      .exits = asking({{Exit::kPartial, "the topics are listed, but their sizes are unknown"}}),
       .handler = list_topics};
 }
 

@@ -4,66 +4,13 @@
 #include <algorithm>
 
 #include "base/decimal.h"
-#include "base/entry.h"
 #include "base/option_types.h"
 #include "base/printable.h"
-#include "tools/cli/frame/last_records.h"
 #include "tools/cli/frame/time_text.h"
 
 namespace strandlog::tools {
 namespace {
-constexpr size_t kMostInOneMessage = 5;  // partitions in one message
 const std::string kWhatExists = "\n  to see what exists: strandlog ";
-
-using Ends = std::map<client::TopicPartition, client::Ends>;
-
-Result<client::Consumer> uncommitted_reader(client::Client& client) {
-  client::ConsumerConfig config;
-  config.isolation_level = client::IsolationLevel::kReadUncommitted;
-  return lift(client.consumer(config));
-}
-
-Result<Offsets> offsets_of_group(const Invocation& invocation, client::Client& client,
-                                 const std::string& name, const Ends& ends) {
-  const auto group = lift(client.admin().describe_group(name));
-  if (!group.ok()) return explained(invocation, group.error(), "group list");
-  Offsets offsets;
-  for (const auto& [where, range] : ends) {
-    const auto committed = group->offsets.find(where);
-    offsets[where] = committed == group->offsets.end() ? range.start : committed->second;
-  }
-  return offsets;
-}
-
-Result<Offsets> offsets_at(client::Client& client, const PositionText& time, const Ends& ends) {
-  const auto position = time.is_record_time ? client::Position::at_record_time(time.count)
-                                            : client::Position::at_time(time.count);
-  std::map<client::TopicPartition, client::Position> times;
-  for (const auto& [where, range] : ends) times[where] = position;
-  ASSIGN(auto consumer, uncommitted_reader(client));
-  ASSIGN(auto offsets, lift(consumer.offsets(times)));
-  for (auto& [where, offset] : offsets) offset = std::min(offset, ends.at(where).end);
-  return offsets;
-}
-
-// The offsets of a gap never had records. If they counted, `trim --before -N` would keep too few.
-Result<Offsets> offsets_before_end(client::Client& client, const PositionText& position,
-                                   const Ends& ends) {
-  Offsets offsets, doubtful;
-  for (const auto& [where, range] : ends) {
-    const int64_t offset = offsets[where] = position.resolve(range);
-    const bool has_room_for_gap = std::cmp_greater(range.end, kLossMarkerOffsets);
-    if (has_room_for_gap && offset > range.start && offset < range.end) doubtful[where] = offset;
-  }
-  if (doubtful.empty()) return offsets;
-  ASSIGN(auto consumer, uncommitted_reader(client));
-  ASSIGN(const auto in_gaps, find_offsets_in_gaps(consumer, doubtful));
-  Ends searched;
-  for (const client::TopicPartition& where : in_gaps) searched[where] = ends.at(where);
-  ASSIGN(Offsets found, find_last_records(consumer, searched, position.count));
-  found.merge(offsets);
-  return found;
-}
 
 /// Advice to start a broker fits only when none has responded.
 const char* retry_hint(Code code) {
@@ -128,8 +75,15 @@ Result<void> require_all_topics(const client::ClusterDescription& cluster) {
 
 Result<std::vector<client::TopicPartition>> chosen_partitions(const Invocation& invocation,
                                                               const client::TopicSummary& topic) {
+  if (invocation.values.has("partition") && invocation.values.list("partition").empty())
+    return Error{Code::kInvalidArgument, "-p is empty; expected comma-separated partition numbers"};
+  return numbered_partitions(topic, invocation.values.list("partition"));
+}
+
+Result<std::vector<client::TopicPartition>> numbered_partitions(
+    const client::TopicSummary& topic, const std::vector<std::string>& numbers) {
   std::vector<client::TopicPartition> chosen;
-  for (const auto& text : invocation.values.list("partition")) {
+  for (const auto& text : numbers) {
     const int32_t number = parse_decimal<int32_t>(text).value_or(-1);
     if (number < 0)
       return Error{Code::kInvalidArgument,
@@ -141,8 +95,6 @@ Result<std::vector<client::TopicPartition>> chosen_partitions(const Invocation& 
     chosen.push_back({topic.name, number});
   }
   if (!chosen.empty()) return chosen;
-  if (invocation.values.has("partition"))
-    return Error{Code::kInvalidArgument, "-p is empty; expected comma-separated partition numbers"};
   for (uint32_t i = 0; i < topic.partitions; ++i)
     chosen.push_back({topic.name, static_cast<int32_t>(i)});
   return chosen;
@@ -154,45 +106,51 @@ Result<std::map<client::TopicPartition, client::Ends>> log_ends(
   return lift(consumer.log_ends(partitions));
 }
 
-Result<Offsets> offsets_of(const Invocation& invocation, client::Client& client,
-                           const std::string& option, const PositionText& position,
-                           const std::map<client::TopicPartition, client::Ends>& ends) {
-  if (position.kind == PositionText::Kind::kGroup)
-    return offsets_of_group(invocation, client, position.group, ends);
-  if (position.kind == PositionText::Kind::kTime) {
-    invocation.note(option + " resolves to " + rfc3339(position.count));
-    return offsets_at(client, position, ends);
-  }
-  if (position.kind == PositionText::Kind::kBeforeEnd)
-    return offsets_before_end(client, position, ends);
-  Offsets offsets;
-  for (const auto& [where, range] : ends) offsets[where] = position.resolve(range);
-  return offsets;
+Result<client::Bound> bound_of(const Invocation& invocation, const std::string& option,
+                               int64_t now_ms) {
+  ASSIGN(auto bound, parse_position(invocation.values.text(option), now_ms));
+  if (bound.is_time()) invocation.note("--" + option + " resolves to " + rfc3339(bound.value));
+  return bound;
 }
 
-Result<Offsets> offsets_inside(const Invocation& invocation, client::Client& client,
-                               const std::string& option, const PositionText& position,
-                               const std::map<client::TopicPartition, client::Ends>& ends,
-                               bool may_be_ahead) {
-  using Kind = PositionText::Kind;
-  ASSIGN(const auto offsets, offsets_of(invocation, client, option, position, ends));
-  if (position.kind == Kind::kTime || position.kind == Kind::kGroup) return offsets;
-  std::string outside;
-  size_t count = 0;
-  for (const auto& [where, range] : ends) {
-    const bool is_ahead = offsets.at(where) > range.end && !may_be_ahead;
-    if (!is_ahead && offsets.at(where) >= range.start) continue;
-    if (++count > kMostInOneMessage) continue;
-    outside += (outside.empty() ? "" : ", ") + name_of(where) + " has " +
-               std::to_string(range.start) + " to " + std::to_string(range.end);
+Option skip_deleted_option() {
+  return {.name = "skip-deleted",
+          .type = OptionType::kBool,
+          .help =
+              "if records after the position were deleted, begin at the first kept record "
+              "instead of failing; a replay's name then also passes lost and corrupt records"};
+}
+
+Result<Offsets> start_offsets(const Invocation& invocation, client::Consumer& consumer,
+                              const std::vector<client::TopicPartition>& partitions,
+                              const std::string& option, const client::Bound& bound,
+                              bool skips_deleted) {
+  auto offsets = lift(consumer.find_start(partitions, bound, skips_deleted));
+  if (offsets.ok()) return offsets;
+  Error error = offsets.error();
+  if (error.code == Code::kOutOfRange) error.text = "--" + option + ": " + error.text;
+  return explained_range(invocation, std::move(error));
+}
+
+std::string with_flags(std::string text) {
+  for (std::string name : {"from", "to", "into", "speed", "force", "retarget", "skip_deleted",
+                           "mark_origin", "exactly_once"}) {
+    const std::string phrase = "the " + name + " option";
+    std::ranges::replace(name, '_', '-');
+    if (const size_t at = text.find(phrase); at != std::string::npos)
+      text.replace(at, phrase.size(), "--" + name);
   }
-  if (outside.empty()) return offsets;
-  if (count > kMostInOneMessage)
-    outside += " and " + std::to_string(count - kMostInOneMessage) + " more";
-  return Error{Code::kOutOfRange, option + ": offset " + std::to_string(position.count) +
-                                      " is out of range: " + outside +
-                                      "\n  select partitions with -p N,…, or use a relative "
-                                      "position: +N (after the start), -N (before the end)"};
+  return text;
+}
+
+Error explained_range(const Invocation& invocation, Error error) {
+  error.text = with_flags(std::move(error.text));
+  if (error.code == Code::kOutOfRange && error.text.find(": offset ") != std::string::npos)
+    error.text +=
+        "\n  select partitions with -p N,…, or use a relative position: +N (after the start), -N "
+        "(before the end)";
+  const bool is_of_group = error.text.find("group \"") != std::string::npos;
+  return explained(invocation, error, is_of_group ? "group list" : "topic list");
 }
 
 std::string name_of(const client::TopicPartition& where) {

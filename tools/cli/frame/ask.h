@@ -29,6 +29,10 @@ Result<client::TopicSummary> find_topic(const Invocation& invocation, client::Ad
 /// kDenied if topics may be hidden from this user, so that a verdict on the cluster could be wrong.
 Result<void> require_all_topics(const client::ClusterDescription& cluster);
 
+/// The topic's partitions with these numbers, or all if there are none.
+Result<std::vector<client::TopicPartition>> numbered_partitions(
+    const client::TopicSummary& topic, const std::vector<std::string>& numbers);
+
 /// What `-p` names of the topic, or all of it.
 Result<std::vector<client::TopicPartition>> chosen_partitions(const Invocation& invocation,
                                                               const client::TopicSummary& topic);
@@ -37,18 +41,24 @@ Result<std::vector<client::TopicPartition>> chosen_partitions(const Invocation& 
 Result<std::map<client::TopicPartition, client::Ends>> log_ends(
     client::Client& client, const std::vector<client::TopicPartition>& partitions);
 
-/// The offsets that a position means in partitions with these ends; says on stderr what a time is.
-/// An offset stays as it is, inside or not. A group begins at the start where it never committed.
-Result<Offsets> offsets_of(const Invocation& invocation, client::Client& client,
-                           const std::string& option, const PositionText& position,
-                           const std::map<client::TopicPartition, client::Ends>& ends);
+/// The position in that option. It says on stderr which moment a time is.
+Result<client::Bound> bound_of(const Invocation& invocation, const std::string& option,
+                               int64_t now_ms);
 
-/// As offsets_of(). kOutOfRange for an offset that a partition does not have; `may_be_ahead`: one
-/// beyond the end will do.
-Result<Offsets> offsets_inside(const Invocation& invocation, client::Client& client,
-                               const std::string& option, const PositionText& position,
-                               const std::map<client::TopicPartition, client::Ends>& ends,
-                               bool may_be_ahead = false);
+/// Accepts that a start lies among deleted records.
+Option skip_deleted_option();
+
+/// Where the consumer would begin at the position in that option.
+Result<Offsets> start_offsets(const Invocation& invocation, client::Consumer& consumer,
+                              const std::vector<client::TopicPartition>& partitions,
+                              const std::string& option, const client::Bound& bound,
+                              bool skips_deleted);
+
+/// A message of the library, with its options named as flags.
+std::string with_flags(std::string text);
+
+/// The same for an error about a range, with the next step.
+Error explained_range(const Invocation& invocation, Error error);
 
 /// "orders/0"
 std::string name_of(const client::TopicPartition& where);

@@ -76,6 +76,11 @@ bool Out::wait_until_read(std::chrono::milliseconds timeout) {
   }
 }
 
+bool Out::has_reader() const {
+  struct stat info {};
+  return ::fstat(descriptor_, &info) == 0 && (S_ISSOCK(info.st_mode) || S_ISFIFO(info.st_mode));
+}
+
 Error unread_output(std::chrono::milliseconds timeout) {
   return {Code::kTimeout, "nothing read the output for " + std::to_string(timeout.count() / 1000) +
                               " s: its last records are not committed and will be delivered "

@@ -31,6 +31,8 @@ class Out {
   /// Flushes, and waits until the reader of a pipe or socket has taken everything. False if it is
   /// gone before that, has read nothing for `timeout`, or Ctrl-C was pressed. True for a file.
   bool wait_until_read(std::chrono::milliseconds timeout);
+  /// A pipe or a socket, whose reader may leave without using what it has taken.
+  bool has_reader() const;
   /// kIo when a write failed for another reason.
   const Result<void>& state() const { return state_; }
 

@@ -1,7 +1,6 @@
 // Positions: where in a partition a reader begins or ends, as users write it.
 #include "tools/cli/frame/position.h"
 
-#include <algorithm>
 #include <charconv>
 #include <string>
 
@@ -9,48 +8,29 @@
 
 namespace strandlog::tools {
 
-int64_t PositionText::resolve(const client::Ends& ends) const {
-  switch (kind) {
-    case Kind::kStart:
-      return ends.start;
-    case Kind::kEnd:
-      return ends.end;
-    case Kind::kOffset:
-      return count;
-    case Kind::kAfterStart:
-      return count > ends.end - ends.start ? ends.end : ends.start + count;
-    case Kind::kBeforeEnd:
-      return count > ends.end - ends.start ? ends.start : ends.end - count;
-    case Kind::kTime:
-    case Kind::kGroup:
-      CHECK(kind != Kind::kTime && kind != Kind::kGroup);
-  }
-  return ends.start;
-}
-
-Result<PositionText> parse_position(std::string_view text, int64_t now_ms) {
-  using Kind = PositionText::Kind;
-  if (text == "start" || text == "earliest") return PositionText{Kind::kStart, 0};
-  if (text == "end" || text == "latest") return PositionText{Kind::kEnd, 0};
+Result<client::Bound> parse_position(std::string_view text, int64_t now_ms) {
+  using Kind = client::Bound::Kind;
+  if (text == "start" || text == "earliest") return client::Bound{Kind::kStart, 0};
+  if (text == "end" || text == "latest") return client::Bound{Kind::kEnd, 0};
   if (text.starts_with('@')) {
     ASSIGN(const int64_t ms, parse_moment(text.substr(1), now_ms));
-    return PositionText{Kind::kTime, ms};
+    return client::Bound{Kind::kTime, ms};
   }
   constexpr std::string_view kRecordTime = "record-time:";
   if (text.starts_with(kRecordTime)) {
     ASSIGN(const int64_t ms, parse_moment(text.substr(kRecordTime.size()), now_ms));
-    return PositionText{Kind::kTime, ms, {}, true};
+    return client::Bound::at_record_time(ms);
   }
   constexpr std::string_view kOfGroup = "group:";
   if (text.starts_with(kOfGroup) && text != kOfGroup)
-    return PositionText{Kind::kGroup, 0, std::string(text.substr(kOfGroup.size()))};
-  PositionText position{Kind::kOffset, 0};
+    return client::Bound{Kind::kGroup, 0, std::string(text.substr(kOfGroup.size()))};
+  client::Bound position{Kind::kOffset, 0};
   std::string_view digits = text;
   if (text.starts_with('+')) position.kind = Kind::kAfterStart;
   if (text.starts_with('-')) position.kind = Kind::kBeforeEnd;
   if (position.kind != Kind::kOffset) digits.remove_prefix(1);
   const auto end = digits.data() + digits.size();
-  const auto parsed = std::from_chars(digits.data(), end, position.count);
+  const auto parsed = std::from_chars(digits.data(), end, position.value);
   const bool whole = parsed.ec == std::errc{} && parsed.ptr == end && !digits.starts_with('-');
   if (whole) return position;
   return Error{Code::kInvalidArgument,

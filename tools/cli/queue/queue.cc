@@ -5,6 +5,7 @@
 #include "base/option_types.h"
 #include "base/shared_json.h"
 #include "tools/cli/frame/ask.h"
+#include "tools/cli/queue/rewind.h"
 
 namespace strandlog::tools {
 namespace {
@@ -116,8 +117,9 @@ Result<void> ensure_dead_letter_topic(const Invocation& invocation, client::Admi
   if (admin.find_topic(name).ok()) {
     auto topic = admin.describe_topic(name);
     if (topic.ok() && topic->settings["cleanup.policy"].find("compact") != std::string::npos)
-      print_warning("topic " + name +
-                    " is compacted, so it takes no dead letters until that changes");
+      return Error{
+          Code::kConflict,
+          "topic " + name + " is compacted, so it takes no dead letters: choose another one"};
     return {};
   }
   const auto created =
@@ -137,17 +139,25 @@ Result<Exit> create_queue(Invocation& invocation) {
   if (spec.topics.empty()) return Error{Code::kInvalidArgument, "--topic is required"};
   const OptionValues& values = invocation.values;
   ASSIGN(spec.configs, queue_configs(values));
-  spec.configs.insert(
-      {{"share.auto.offset.reset", values.text("from") == "start" ? "earliest" : "latest"},
-       {"share.isolation.level", "read_committed"},
-       {"share.key.order.enable", values.flag("ordered") ? "true" : "false"}});
+  const std::string from = lowercase(values.text("from"));
+  if (from == "start") spec.configs["share.auto.offset.reset"] = "earliest";
+  if (values.flag("ordered")) spec.configs["share.key.order.enable"] = "true";
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
   for (const std::string& topic : spec.topics) TRY(find_topic(invocation, admin, topic));
+  Offsets starts;
+  if (from != "start" && from != "end") {
+    ASSIGN(starts, queue_offsets(invocation, client, spec.topics, {}, "from"));
+  }
   if (invocation.values.has("dead-letter-topic") && !admin.describe_queue(spec.name).ok())
     TRY(ensure_dead_letter_topic(invocation, admin));
-  const auto created = lift(admin.create_queue(spec));
+  auto created = lift(admin.create_queue(spec));
   if (!created.ok()) return explained(invocation, created.error());
+  if (!starts.empty()) created = lift(admin.rewind_queue({spec.name, starts}));
+  if (!created.ok())
+    return Error{created.error().code,
+                 "the queue was created at the end, and not at --from: " + created.error().text +
+                     "\n  see: strandlog help queue rewind"};
   Report report = report_of_queue(*created);
   report.table = "created queue " + printable(spec.name) + " with " +
                  counted(created->total.unfinished(), "job") + "\n";
@@ -262,10 +272,10 @@ OptionTable queue_options() {
            .unit = "TOPIC",
            .help = "the topic with the jobs; required, and may be a list"},
           {.name = "from",
-           .type = OptionType::kChoice,
+           .unit = "POS",
            .fallback = "end",
-           .choices = {"start", "end"},
-           .help = "start: the records that the topic already has are jobs too"},
+           .help = "the first job: start, end, or another position as for consume --from"},
+          skip_deleted_option(),
           {.name = "max-deliveries",
            .type = OptionType::kInteger,
            .fallback = "5",
@@ -295,7 +305,9 @@ OptionTable queue_options() {
 OptionTable queue_set_options() {
   OptionTable options;
   for (Option option : queue_options()) {
-    if (option.name == "topic" || option.name == "from" || option.name == "ordered") continue;
+    if (option.name == "topic" || option.name == "from" || option.name == "skip-deleted" ||
+        option.name == "ordered")
+      continue;
     option.fallback = {};
     options.push_back(std::move(option));
   }
@@ -367,6 +379,7 @@ std::vector<Command> queue_commands() {
       queue_jobs_command(),
       queue_work_command(),
       queue_redrive_command(),
+      queue_rewind_command(),
       queue_purge_command(),
       {.path = "queue delete",
        .summary = "permanently delete a queue's progress and configs, but no records",

@@ -4,14 +4,24 @@
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
 #include "tools/cli/frame/time_text.h"
+#include "tools/cli/records/following.h"
+#include "tools/cli/records/latest_values.h"
 #include "tools/cli/records/member.h"
-#include "tools/cli/records/printing.h"
 
 namespace strandlog::tools {
 namespace {
 
 using client::TopicPartition;
-using Kind = PositionText::Kind;
+using Kind = client::Bound::Kind;
+
+struct Reading {
+  client::Bound from;
+  std::optional<client::Bound> to;
+  std::optional<uint64_t> count;
+  bool skips_deleted = false;
+  bool waits_for_offset = false;  ///< `to` may be an offset that a partition has not reached yet
+  bool is_latest = false;         ///< only the last value of each key, when all is read
+};
 
 /// Of the broker whose copies are to be read.
 Result<std::string> address_of(const Invocation& invocation, client::Admin& admin) {
@@ -55,6 +65,43 @@ Result<client::TopicSummary> find_topic_to_read(Invocation& invocation, client::
           invocation.positionals[0]};
 }
 
+void note_short_partitions(const Invocation& invocation, const client::ReplayPlan& plan,
+                           int64_t to) {
+  const auto shorter =
+      std::ranges::count_if(plan.ranges, [to](const auto& one) { return one.to < to; });
+  if (shorter == 0) return;
+  invocation.note(std::to_string(shorter) + " of " + std::to_string(plan.ranges.size()) +
+                  " partitions end before --to and are read to their ends; --follow waits");
+}
+
+Result<Exit> print_range(Invocation& invocation, client::Client& client, client::ReplaySpec spec,
+                         const Reading& reading, RecordView view) {
+  using Beyond = client::ReplaySpec::Beyond;
+  spec.from = reading.from;
+  spec.skip_deleted = reading.skips_deleted;
+  spec.order = client::ReplayOrder::kArrival;
+  // Of one partition an offset is a place to wait for; several are rarely equally long.
+  const bool waits = reading.waits_for_offset || spec.partitions.size() == 1;
+  spec.beyond_end = waits ? Beyond::kWait : Beyond::kStopAtEnd;
+  std::optional<LatestValues> table;
+  std::optional<RangePrinter> lines;
+  RangePrinter& printer = reading.is_latest ? table.emplace(invocation, std::move(view))
+                                            : lines.emplace(invocation, std::move(view));
+  if (!table) {
+    spec.limit = reading.count;
+    printer.filter(spec);
+  }
+  auto replay = lift(client.replay(spec));
+  if (!replay.ok()) return explained_range(invocation, replay.error());
+  printer.tell(replay->plan());
+  if (spec.to.kind == Kind::kOffset && !waits)
+    note_short_partitions(invocation, replay->plan(), spec.to.value);
+  const auto ran = replay->run(&printer);
+  // A table of a part of the topic would show old values as the latest.
+  if (table && replay->receipt().is_finished) table->print(reading.count.value_or(UINT64_MAX));
+  return printer.outcome(ran, replay->receipt(), false);
+}
+
 Result<Exit> read_topic(Invocation& invocation, const Reading& reading) {
   ASSIGN(auto view, RecordView::of(invocation));
   ASSIGN(auto client, invocation.connect());
@@ -69,10 +116,25 @@ Result<Exit> read_topic(Invocation& invocation, const Reading& reading) {
     ASSIGN(config.copy_at, address_of(invocation, admin));
     TRY(keep_copied(invocation, admin, partitions));
   }
+  if (reading.to) {
+    client::ReplaySpec spec{topic.name};
+    for (const TopicPartition& where : partitions) spec.partitions.push_back(where.partition);
+    spec.wait_timeout = invocation.values.duration("wait-timeout");
+    spec.to = *reading.to;
+    spec.consumer = config;
+    return print_range(invocation, client, std::move(spec), reading, std::move(view));
+  }
   ASSIGN(auto consumer, lift(client.consumer(config)));
-  const bool grows = !invocation.values.has("partition") && !invocation.values.has("copy-on");
-  auto result =
-      Printing(invocation, client, consumer, reading, std::move(view)).run(partitions, grows);
+  Following following{.count = reading.count};
+  ASSIGN(const Offsets starts, start_offsets(invocation, consumer, partitions, "from", reading.from,
+                                             reading.skips_deleted));
+  for (const auto& [where, offset] : starts) {
+    if (invocation.verbose) invocation.note(name_of(where) + ": from " + std::to_string(offset));
+    following.from[where] = client::Position::at(offset);
+  }
+  if (reading.from.kind == Kind::kRecordTime) following.times.from_ms = reading.from.value;
+  following.grows = !invocation.values.has("partition") && !invocation.values.has("copy-on");
+  auto result = follow_topic(invocation, client, consumer, following, std::move(view));
   if (!result.ok()) return explained(invocation, result.error());
   return result;
 }
@@ -81,17 +143,17 @@ Result<Reading> common(const Invocation& invocation) {
   Reading reading;
   if (invocation.values.has("count"))
     reading.count = static_cast<uint64_t>(invocation.values.integer("count"));
-  reading.patience = invocation.values.duration("wait-timeout");
   return reading;
 }
 
 /// --to, or the end as of now when it shall not follow.
-Result<std::optional<PositionText>> end_of(const OptionValues& values, int64_t now_ms) {
+Result<std::optional<client::Bound>> end_of(const Invocation& invocation, int64_t now_ms) {
+  const OptionValues& values = invocation.values;
   const bool follows = values.flag("follow");
   if (!values.has("to")) {
-    return follows ? std::nullopt : std::optional(PositionText{Kind::kEnd, 0});
+    return follows ? std::nullopt : std::optional(client::Bound::end());
   }
-  ASSIGN(const auto to, parse_position(values.text("to"), now_ms));
+  ASSIGN(const auto to, bound_of(invocation, "to", now_ms));
   if (follows && values.origin("follow") != Origin::kDefault && to.kind != Kind::kOffset)
     return Error{Code::kInvalidArgument, "--to can be used with --follow only if it is an offset"};
   return std::optional(to);
@@ -100,10 +162,11 @@ Result<std::optional<PositionText>> end_of(const OptionValues& values, int64_t n
 Result<Exit> consume(Invocation& invocation) {
   ASSIGN(auto reading, common(invocation));
   const int64_t now_ms = wall_now_ms();
-  ASSIGN(reading.from, parse_position(invocation.values.text("from"), now_ms));
+  ASSIGN(reading.from, bound_of(invocation, "from", now_ms));
+  reading.skips_deleted = invocation.values.flag("skip-deleted");
   if (invocation.values.flag("from-beginning") && reading.from.kind != Kind::kStart)
     return Error{Code::kInvalidArgument, "--from-beginning cannot be used with --from"};
-  ASSIGN(reading.to, end_of(invocation.values, now_ms));
+  ASSIGN(reading.to, end_of(invocation, now_ms));
   reading.waits_for_offset =
       invocation.values.flag("follow") && invocation.values.origin("follow") != Origin::kDefault;
   if (!invocation.values.has("group")) return read_topic(invocation, reading);
@@ -128,28 +191,27 @@ Result<Exit> consume(Invocation& invocation) {
                         .follows = follows,
                         .count = reading.count};
   const bool is_said = invocation.values.origin("wait-timeout") != Origin::kDefault;
-  if (is_said) membership.patience = reading.patience;
+  if (is_said) membership.patience = invocation.values.duration("wait-timeout");
   return read_as_member(invocation, membership);
 }
 
 Result<Exit> cat_topic(Invocation& invocation) {
   ASSIGN(auto reading, common(invocation));
-  reading.to = PositionText{Kind::kEnd, 0};
+  reading.to = client::Bound::end();
   reading.is_latest = invocation.values.flag("latest");
   return read_topic(invocation, reading);
 }
 
 Result<Exit> tail(Invocation& invocation) {
   Reading reading;
-  reading.from = {Kind::kBeforeEnd, invocation.values.integer("lines")};
-  reading.counts_records = true;
-  if (!invocation.values.flag("follow")) reading.to = PositionText{Kind::kEnd, 0};
+  reading.from = client::Bound::before_end(invocation.values.integer("lines"));
+  if (!invocation.values.flag("follow")) reading.to = client::Bound::end();
   return read_topic(invocation, reading);
 }
 
 ExitMeanings reading_exits() {
   return asking(
-      {{Exit::kNotFound, "no such topic or partition, or an offset out of range"},
+      {{Exit::kNotFound, "no such topic or partition, or a position out of range"},
        {Exit::kUnreachable,
         "no broker is reachable, or no record arrived within --wait-timeout before the "
         "end was reached"},
@@ -172,6 +234,14 @@ OptionTable with_view(OptionTable table) {
   table.push_back({.name = "read-uncommitted",
                    .type = OptionType::kBool,
                    .help = "also print the records of open and aborted transactions"});
+  table.push_back({.name = "wait-timeout",
+                   .type = OptionType::kDuration,
+                   .unit = "s",
+                   .fallback = "30s",
+                   .min = 1,
+                   .max = 86400000,
+                   .help = "when reading up to an end position, fail if no record arrives, or a "
+                           "transaction stays open, for this long; with -g the default is 60s"});
   for (auto& option : view_options()) table.push_back(std::move(option));
   return table;
 }
@@ -185,15 +255,7 @@ OptionTable reading_options() {
                      .flag = 'n',
                      .type = OptionType::kInteger,
                      .min = 0,
-                     .help = "stop after this many records"},
-                    {.name = "wait-timeout",
-                     .type = OptionType::kDuration,
-                     .unit = "s",
-                     .fallback = "30s",
-                     .min = 1,
-                     .max = 86400000,
-                     .help = "when reading up to an end position, fail if no record arrives for "
-                             "this long; with -g the default is 60s"}});
+                     .help = "stop after this many records"}});
 }
 
 }  // namespace
@@ -201,7 +263,7 @@ OptionTable reading_options() {
 std::vector<Command> consume_commands() {
   const Positional topic{.name = "TOPIC", .help = "the topic to read"};
   const std::string json =
-      R"([{"topic","partition","offset","timestamp","key","value","headers":[{"key","value"}]},…],)"
+      R"([{"topic","partition","offset","timestamp","append_time"|null,"key","value","headers":[{"key","value"}]},…],)"
       R"( one per line with jsonl; bytes that are not UTF-8 as base64 with "encoding":"base64")";
   const Option follow{
       .name = "follow",
@@ -219,8 +281,9 @@ std::vector<Command> consume_commands() {
       {.name = "from",
        .unit = "POS",
        .fallback = "start",
-       .help = "where to start: start (or earliest), end (or latest), N (an offset), +N (after the "
-               "start), -N (before the "
+       .help = "where to start: start (or earliest), end (or latest), N (an offset), +N (records "
+               "after the "
+               "start), -N (records before the "
                "end), @TIME (append time: 2026-05-04T10:11:12Z, seconds since 1970, or @-15m), "
                "record-time:TIME (the same by the records' own timestamps, as in Kafka), "
                "group:NAME (that group's committed offset, or the start if it has none)"},
@@ -230,6 +293,7 @@ std::vector<Command> consume_commands() {
                "command keeps waiting for new records. Of several partitions, one that ends before "
                "offset N is read to its end; --follow waits for N"},
       follow,
+      skip_deleted_option(),
       {.name = "from-beginning", .type = OptionType::kBool, .help = "the same as --from start"}};
   for (auto& option : reading_options()) consume_options.push_back(option);
   OptionTable cat_options = reading_options();

@@ -3,27 +3,32 @@
 
 #include <map>
 
-#include "tools/cli/frame/command.h"
-#include "tools/cli/records/record_view.h"
+#include "tools/cli/records/range_printer.h"
 
 namespace strandlog::tools {
 
 /// Keeps the last record of each key of each partition in memory.
-class LatestValues {
+class LatestValues : public RangePrinter {
  public:
+  using RangePrinter::RangePrinter;
+
   /// A record without a value removes its key. One without a key is ignored.
-  void take(const client::ConsumedRecord& record) {
-    if (!record.key) return;
+  client::Result<void> on_record(const client::ConsumedRecord& record) override {
+    if (!record.key) return {};
     const std::pair key(*record.key, record.where.partition);
     if (record.value) {
       records_[key] = record;
     } else {
       records_.erase(key);
     }
+    return {};
   }
+  client::Result<uint64_t> processed(uint64_t given, bool /*is_last*/) override { return given; }
 
-  /// In the order of the keys, at most `limit`. Returns how many it has written as records.
-  uint64_t print(Invocation& invocation, RecordView& view, uint64_t limit) const {
+  /// In the order of the keys, at most `limit`.
+  void print(uint64_t limit) {
+    Invocation& invocation = this->invocation();
+    RecordView& view = this->view();
     const bool is_table = !view.has_pattern() && invocation.format == OutputFormat::kTable;
     Table table({"KEY", "VALUE"});
     view.use_keys();
@@ -40,7 +45,7 @@ class LatestValues {
       ++shown;
     }
     if (is_table) invocation.out->write(table.text());
-    return shown;
+    end_records(invocation, shown > 0);
   }
 
  private:

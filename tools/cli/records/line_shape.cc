@@ -1,6 +1,8 @@
 // Line shape: what turns one line of input into one record.
 #include "tools/cli/records/line_shape.h"
 
+#include "base/printable.h"
+#include "tools/cli/records/partitioners.h"
 #include "tools/cli/records/record_format.h"
 
 namespace strandlog::tools {
@@ -26,6 +28,22 @@ Result<client::Record> LineShape::record(std::string_view line) const {
   }
   if (!(tombstone && line.empty())) made.value.emplace(line);
   return made;
+}
+
+Result<void> LineShape::check(const client::Record& record, uint32_t partitions) const {
+  if (separator && needs_keys() && !record.key)
+    return Error{Code::kInvalidArgument,
+                 "has no separator \"" + printable(*separator) +
+                     "\"; --allow-keyless sends such lines as values without a key"};
+  if (!json || keeps_partition || base.partition || !record.partition || !record.key) return {};
+  const int32_t by_key =
+      partition_of_key(partitioner, *record.key, partitions).value_or(*record.partition);
+  if (by_key == *record.partition) return {};
+  return Error{Code::kInvalidArgument,
+               "names partition " + std::to_string(*record.partition) +
+                   ", but its key belongs in " + std::to_string(by_key) +
+                   " of this topic, so the key's records could end up in two partitions; "
+                   "--ignore-partition chooses by key, and --keep-partition obeys the line"};
 }
 
 }  // namespace strandlog::tools

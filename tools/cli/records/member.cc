@@ -2,11 +2,13 @@
 #include "tools/cli/records/member.h"
 
 #include <algorithm>
+#include <deque>
 
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
 #include "tools/cli/records/misses.h"
 #include "tools/cli/records/open_transactions.h"
+#include "tools/cli/records/reader_watch.h"
 #include "tools/cli/records/record_format.h"
 #include "tools/cli/records/record_view.h"
 
@@ -25,7 +27,7 @@ bool passes(client::Code code) {
   return code == client::Code::kFenced || code == client::Code::kTimeout;
 }
 
-class Member {
+class Member : public client::GroupListener {
  public:
   Member(Invocation& invocation, client::Consumer& consumer, const Membership& membership,
          RecordView view)
@@ -37,40 +39,59 @@ class Member {
   /// With ends: until the group has come there.
   Result<Exit> read(std::optional<Ends> ends) {
     if (ends) {
-      Offsets to;
-      for (const auto& [where, range] : *ends) to[where] = range.end;
-      TRY(transactions_.watch(consumer_, *ends, to, false));
+      TRY(transactions_.watch(consumer_, *ends, membership_.patience));
       got_on_at_ = Clock::now();
     }
     const auto result = read_on(ends);
+    const auto committed = commit_read(true);
     end_records(invocation_, written_ > 0);
-    return result;
+    if (!result.ok()) return result.error();
+    if (interrupted()) return Exit::kInterrupted;
+    TRY(committed);
+    if (reader_.is_unread()) return reader_.unread_error();
+    if (uncommitted_) return *uncommitted_;
+    return view_.exit_code(misses_.worst());
+  }
+
+  void on_revoking(const std::vector<client::TopicPartition>& partitions) override {
+    (void)commit_read(true).ok();  // the loop finds a closed output too
+    on_lost(partitions);
+  }
+  void on_lost(const std::vector<client::TopicPartition>& partitions) override {
+    for (Checkpoint& checkpoint : checkpoints_) {
+      for (const auto& where : partitions) checkpoint.positions.erase(where);
+    }
   }
 
  private:
-  Result<Exit> read_on(std::optional<Ends>& ends) {
+  struct Checkpoint {
+    uint64_t written;
+    Offsets positions;
+  };
+
+  Result<void> read_on(std::optional<Ends>& ends) {
     const uint64_t most = membership_.count.value_or(UINT64_MAX);
-    while (written_ < most && !interrupted() && !invocation_.out->stopped()) {
+    while (written_ < most && !interrupted()) {
       const auto room = static_cast<size_t>(std::min<uint64_t>(kPollRecords, most - written_));
       ASSIGN(const auto polled, poll(consumer_, room, kPollWait));
       TRY(take(polled));
-      if (!polled.records.empty() && !wait_for_reader()) break;  // they are delivered again
-      invocation_.out->look();
       // Where it begins, too: else who reads on there would begin somewhere else.
-      if (has_moved() || !polled.records.empty() || ends) commit();
+      if (has_moved()) checkpoints_.push_back({written_, positions_});
+      TRY(commit_read(false));
+      if (invocation_.out->stopped()) return closed_output(*invocation_.out);
+      if (reader_.is_unread() && !membership_.follows) return reader_.unread_error();
       const auto now = Clock::now();  // before give_up(), whose deadline is never the later one
       if (ends && polled.records.empty() && !come_to_.empty()) {
-        const auto position_of = [this](const auto& where) { return come_to_.at(where); };
-        for (const auto& [where, position] : transactions_.give_up(consumer_, position_of))
+        for (const auto& [where, position] : transactions_.give_up(consumer_, come_to_))
           ends->at(where).end = position;
       }
       if (ends && has_come_to(*ends)) break;
-      if (ends && now - got_on_at_ > membership_.patience) {
+      if (ends && (checkpoints_.empty() || uncommitted_) &&
+          now - got_on_at_ > membership_.patience) {
         return stalled(*ends);
       }
     }
-    if (uncommitted_ && !interrupted()) return *uncommitted_;
-    return interrupted() ? Exit::kInterrupted : view_.exit_code(misses_.worst());
+    return {};
   }
 
   Result<void> take(const client::Polled& polled) {
@@ -96,36 +117,31 @@ class Member {
     }
     return {};
   }
-  /// What is still in the pipe would be lost with its reader, so it must not be committed.
-  bool wait_for_reader() {
-    Out& out = *invocation_.out;
-    const bool is_last = !membership_.follows || written_ >= membership_.count.value_or(UINT64_MAX);
-    while (!out.wait_until_read(membership_.patience)) {
-      if (out.stopped() || interrupted()) return false;
-      if (!is_last) continue;  // as a write to a full pipe would wait
-      uncommitted_ = unread_output(membership_.patience);
-      return false;
-    }
-    return true;
-  }
   /// A new assignment, a marker and an aborted record all move it without delivering a record.
   bool has_moved() {
     Offsets positions;
     for (const auto& where : consumer_.assignment()) {
-      if (const auto position = consumer_.position(where); position.ok())
+      if (const auto position = consumer_.position(where); position.ok() && *position >= 0)
         positions[where] = *position;
     }
     positions_.swap(positions);
     return positions_ != positions;
   }
-  void commit() {
-    const auto done = lift(consumer_.commit());
+  /// Commits what the reader of the output has safely taken. A failed commit is tried again.
+  Result<void> commit_read(bool waits) {
+    ASSIGN(const uint64_t confirmed, reader_.confirm(written_, waits));
+    while (checkpoints_.size() > 1 && checkpoints_[1].written <= confirmed)
+      checkpoints_.pop_front();
+    if (checkpoints_.empty() || checkpoints_.front().written > confirmed) return {};
+    const auto done = lift(consumer_.commit(checkpoints_.front().positions));
     uncommitted_.reset();
-    if (done.ok() || interrupted()) return;
+    if (done.ok()) checkpoints_.pop_front();
+    if (done.ok() || interrupted()) return {};
     uncommitted_ = Error{
         done.error().code,
         "offset commit failed, so these records will be delivered again: " + done.error().text};
     invocation_.note(uncommitted_->text);
+    return {};
   }
   /// Whichever of its members read there. Not known now is not yet.
   bool has_come_to(const Ends& ends) {
@@ -162,7 +178,9 @@ class Member {
   const Membership& membership_;
   RecordView view_;
   Misses misses_{invocation_};
-  OpenTransactions transactions_{invocation_, misses_};
+  OpenTransactions transactions_{misses_};
+  ReaderWatch reader_{*invocation_.out, membership_.patience};
+  std::deque<Checkpoint> checkpoints_;  ///< not committed yet
   uint64_t written_ = 0;
   std::map<client::TopicPartition, int64_t> come_to_;  ///< by the group, as last heard
   Clock::time_point got_on_at_ = Clock::now();
@@ -194,9 +212,10 @@ Result<Exit> read_as_member(Invocation& invocation, const Membership& membership
   } else if (!is_pattern) {
     TRY(find_topic(invocation, admin, membership.topic));
   }
-  const auto joined = lift(consumer.subscribe({membership.topic}));
+  Member member(invocation, consumer, membership, std::move(view));
+  const auto joined = lift(consumer.subscribe({membership.topic}, &member));
   if (!joined.ok()) return explained(invocation, joined.error());
-  return Member(invocation, consumer, membership, std::move(view)).read(ends);
+  return member.read(ends);
 }
 
 }  // namespace strandlog::tools

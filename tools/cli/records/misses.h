@@ -8,11 +8,6 @@
 
 namespace strandlog::tools {
 
-/// What a reader that stops at `offset` does not miss, though it has fetched so far.
-inline bool is_gap_from(const client::ConsumerEvent& event, int64_t offset) {
-  return event.kind == client::ConsumerEvent::Kind::kGap && event.offset >= offset;
-}
-
 /// Says each on stderr, and knows what the command leaves with for them.
 class Misses {
  public:
@@ -24,7 +19,6 @@ class Misses {
     if (worst_ == Exit::kDone) worst_ = Exit::kPartial;
   }
   Exit worst() const { return worst_; }
-  const std::string& last_warning() const { return last_warning_; }
 
  private:
   const Invocation& invocation_;

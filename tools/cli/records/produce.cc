@@ -34,15 +34,6 @@ constexpr milliseconds kFlushSlice{60000};
 /// For what is still on its way after Ctrl-C.
 constexpr milliseconds kClosePatience{500};
 
-/// "1000/s" or "1000".
-Result<double> parse_rate(std::string text) {
-  if (text.ends_with("/s")) text.resize(text.size() - 2);
-  const auto rate = parse_bytes(text);
-  if (!rate || *rate < 1)
-    return Error{Code::kInvalidArgument, "--rate is \"" + text + "\", expected N/s, at least 1/s"};
-  return static_cast<double>(*rate);
-}
-
 Result<LineShape> shape_of(const Invocation& invocation) {
   LineShape shape;
   const auto& values = invocation.values;
@@ -65,6 +56,10 @@ Result<LineShape> shape_of(const Invocation& invocation) {
   shape.json = values.text("format") == "jsonl";
   shape.tombstone = values.flag("tombstone");
   shape.ignores_partition = values.flag("ignore-partition");
+  shape.keeps_partition = values.flag("keep-partition");
+  shape.allows_keyless = values.flag("allow-keyless");
+  if (shape.ignores_partition && shape.keeps_partition)
+    return Error{Code::kInvalidArgument, "--ignore-partition cannot be used with --keep-partition"};
   shape.partitioner = values.text("partitioner");
   if (values.flag("text") && values.text("format") == "raw")
     return Error{Code::kInvalidArgument, "--text cannot be used with --format raw"};
@@ -101,8 +96,7 @@ class Feed {
     partitions_ = partitions;
     if (values.has("delay")) delay_ = values.duration("delay");
     if (values.text("format") == "raw") return run_raw(descriptor);
-    return run_lines(descriptor, shape_.json || values.flag("text"), values.flag("quiet"),
-                     partitions);
+    return run_lines(descriptor, shape_.json || values.flag("text"), values.flag("quiet"));
   }
 
   /// It is asked at the first line without a key.
@@ -114,9 +108,9 @@ class Feed {
   double seconds() const { return std::chrono::duration<double>(Clock::now() - begun_).count(); }
 
  private:
-  Result<void> run_lines(int descriptor, bool is_text, bool is_quiet, uint32_t partitions) {
+  Result<void> run_lines(int descriptor, bool is_text, bool is_quiet) {
     LineReader reader(descriptor, kMaxLine, is_text);
-    InputWarnings warnings(shape_, is_text, partitions);
+    InputWarnings warnings;
     for (uint64_t number = 1; !interrupted() && !deliveries_.gave_up();) {
       const auto read = reader.next(kInputWaitMs);
       if (!read.ok() && read.error().code == Code::kTooLarge)
@@ -136,7 +130,10 @@ class Feed {
         leave_out(line, trimmed(reader.line()).empty());
         continue;
       }
-      if (!is_quiet) warnings.check(line, reader.line(), *record);
+      if (!record->key && shape_.needs_keys() && trimmed(reader.line()).empty()) continue;
+      if (!is_quiet && !is_text) warnings.check_bytes(line, reader.line());
+      if (const auto fits = shape_.check(*record, partitions_); !fits.ok())
+        return Error{fits.error().code, "line " + std::to_string(line) + " " + fits.error().text};
       TRY(send(std::move(*record), line));
     }
     return {};
@@ -183,6 +180,8 @@ class Feed {
                                           " bytes, the limit for one record"};
     }
     ASSIGN(auto record, shape_.record(all));
+    if (const auto fits = shape_.check(record, partitions_); !fits.ok())
+      return Error{fits.error().code, "the input " + fits.error().text};
     return send(std::move(record), 0);
   }
 
@@ -369,77 +368,78 @@ std::vector<Command> produce_commands() {
   return {
       {.path = "produce",
        .summary = "send each line of stdin to a topic as one record",
-       .options = {{.name = "key", .flag = 'k', .help = "key of every record"},
-                   {.name = "separator",
-                    .flag = 'K',
-                    .unit = "SEP",
-                    .help = "split each line into key and value at the first SEP (\\t for a tab, "
-                            "\\xNN for any byte)"},
-                   {.name = "header",
-                    .flag = 'H',
-                    .type = OptionType::kRepeated,
-                    .unit = "KEY=VALUE",
-                    .help = "header of every record; may be repeated"},
-                   {.name = "delay",
-                    .type = OptionType::kDuration,
-                    .unit = "s",
-                    .min = 0,
-                    .max = 315'360'000'000,
-                    .help = "queues deliver each record only this long after it is sent"},
-                   {.name = "partition",
-                    .flag = 'p',
-                    .type = OptionType::kInteger,
-                    .min = 0,
-                    .max = 1000000,
-                    .help = "send to this partition instead of choosing one by key"},
-                   {.name = "compression",
-                    .flag = 'z',
-                    .type = OptionType::kChoice,
-                    .fallback = "lz4",
-                    .choices = {"none", "gzip", "snappy", "lz4", "zstd"},
-                    .help = "compression codec for batches"},
-                   {.name = "acks",
-                    .type = OptionType::kChoice,
-                    .fallback = "all",
-                    .choices = {"0", "1", "all"},
-                    .help = "when a record is acknowledged: 0 do not wait, 1 on the leader's disk, "
-                            "all on a majority's disks"},
-                   {.name = "format",
-                    .type = OptionType::kChoice,
-                    .fallback = "lines",
-                    .choices = {"lines", "raw", "jsonl"},
-                    .help = "input format: lines (one record per line), raw (all input is one "
-                            "record) or jsonl (one JSON object per line)"},
-                   {.name = "text",
-                    .type = OptionType::kBool,
-                    .help =
-                        "read lines as a text file: require UTF-8, or convert the encoding that a "
-                        "byte-order mark names, and accept CRLF and CR line ends (always on for "
-                        "jsonl); without it, every byte before a newline is sent"},
-                   {.name = "ignore-partition",
-                    .type = OptionType::kBool,
-                    .help = "with jsonl, ignore each line's \"partition\" and choose by key"},
-                   {.name = "rate", .unit = "N/s", .help = "maximum number of records per second"},
-                   {.name = "wait-timeout",
-                    .type = OptionType::kDuration,
-                    .unit = "s",
-                    .fallback = "120s",
-                    .min = 1,
-                    .max = 600000,
-                    .help = "fail if a record is not acknowledged within this time"},
-                   {.name = "create",
-                    .type = OptionType::kBool,
-                    .help = "create the topic if it does not exist"},
-                   {.name = "tombstone",
-                    .type = OptionType::kBool,
-                    .help = "send an empty value as null (a tombstone)"},
-                   {.name = "partitioner",
-                    .type = OptionType::kChoice,
-                    .fallback = "murmur2",
-                    .choices = {"murmur2", "crc32", "fnv1a"},
-                    .help = "how a key chooses its partition, which must match the topic's other "
-                            "producers: murmur2 as in Java, crc32 as in librdkafka (Python, kcat), "
-                            "or fnv1a as in Sarama"}},
+       .options =
+           {{.name = "key", .flag = 'k', .help = "key of every record"},
+            {.name = "separator",
+             .flag = 'K',
+             .unit = "SEP",
+             .help = "split each line into key and value at the first SEP (\\t for a tab, "
+                     "\\xNN for any byte)"},
+            {.name = "header",
+             .flag = 'H',
+             .type = OptionType::kRepeated,
+             .unit = "KEY=VALUE",
+             .help = "header of every record; may be repeated"},
+            {.name = "delay",
+             .type = OptionType::kDuration,
+             .unit = "s",
+             .min = 0,
+             .max = 315'360'000'000,
+             .help = "queues deliver each record only this long after it is sent"},
+            {.name = "partition",
+             .flag = 'p',
+             .type = OptionType::kInteger,
+             .min = 0,
+             .max = 1000000,
+             .help = "send to this partition instead of choosing one by key"},
+            {.name = "compression",
+             .flag = 'z',
+             .type = OptionType::kChoice,
+             .fallback = "lz4",
+             .choices = {"none", "gzip", "snappy", "lz4", "zstd"},
+             .help = "compression codec for batches"},
+            {.name = "acks",
+             .type = OptionType::kChoice,
+             .fallback = "all",
+             .choices = {"0", "1", "all"},
+             .help = "when a record is acknowledged: 0 do not wait, 1 on the leader's disk, "
+                     "all on a majority's disks"},
+            {.name = "format",
+             .type = OptionType::kChoice,
+             .fallback = "lines",
+             .choices = {"lines", "raw", "jsonl"},
+             .help = "input format: lines (one record per line), raw (all input is one "
+                     "record) or jsonl (one JSON object per line)"},
+            {.name = "text",
+             .type = OptionType::kBool,
+             .help = "read lines as a text file: require UTF-8, or convert the encoding that a "
+                     "byte-order mark names, and accept CRLF and CR line ends (always on for "
+                     "jsonl); without it, every byte before a newline is sent"},
+            {.name = "ignore-partition",
+             .type = OptionType::kBool,
+             .help = "with jsonl, ignore each line's \"partition\" and choose by key"},
+            {.name = "keep-partition",
+             .type = OptionType::kBool,
+             .help = "with jsonl, obey a line's \"partition\" even if its key belongs in another"},
+            {.name = "allow-keyless",
+             .type = OptionType::kBool,
+             .help =
+                 "with -K, send a line without SEP as a value without a key, instead of failing"},
+            {.name = "rate", .unit = "N/s", .help = "maximum number of records per second"},
+            {.name = "wait-timeout",
+             .type = OptionType::kDuration,
+             .unit = "s",
+             .fallback = "120s",
+             .min = 1,
+             .max = 600000,
+             .help = "fail if a record is not acknowledged within this time"},
+            {.name = "create",
+             .type = OptionType::kBool,
+             .help = "create the topic if it does not exist"},
+            {.name = "tombstone",
+             .type = OptionType::kBool,
+             .help = "send an empty value as null (a tombstone)"},
+            partitioner_option()},
        .positionals = {{.name = "TOPIC", .help = "the topic to write to"}},
        .examples = {"strandlog produce orders --create < orders.txt",
                     "printf 'k1:v1\\n' | strandlog produce orders -K : -o json"},

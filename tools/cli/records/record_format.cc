@@ -110,7 +110,7 @@ Result<client::Record> record_from_json(std::string_view line) {
     return bad("not a JSON object: \"" + printable(line.substr(0, 60)) + "\"");
   // What consume prints is read back, so where a record was is allowed and not looked at.
   TRY(check_fields(object, {"key", "key_encoding", "value", "encoding", "headers", "timestamp",
-                            "partition", "topic", "offset"}));
+                            "partition", "topic", "offset", "append_time"}));
   client::Record record;
   ASSIGN(record.key, text_field(object, "key", "key_encoding"));
   ASSIGN(record.value, text_field(object, "value", "encoding"));
@@ -133,7 +133,8 @@ std::string record_json(const client::ConsumedRecord& record, const DecodedField
   std::string out = "{\"topic\":" + json_quoted(record.where.topic);
   out += ",\"partition\":" + std::to_string(record.where.partition);
   out += ",\"offset\":" + std::to_string(record.offset);
-  out += ",\"timestamp\":\"" + rfc3339(record.timestamp_ms) + "\",";
+  out += ",\"timestamp\":\"" + rfc3339(record.timestamp_ms) + "\",\"append_time\":";
+  out += record.append_time_ms ? "\"" + rfc3339(*record.append_time_ms) + "\"," : "null,";
   append_decoded(out, "key", "key_", record.key, decoded.key);
   out += ",";
   append_decoded(out, "value", "", record.value, decoded.value);

@@ -2,6 +2,7 @@
 #include "tools/cli/records/record_view.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/option_types.h"
 #include "base/printable.h"
@@ -64,10 +65,27 @@ Result<std::optional<std::string>> take_format(Invocation& invocation) {
   TRY(check_pattern(pattern));
   if (pattern.size() > 1 &&
       lowercase(pattern).find_first_not_of("abcdefghijklmnopqrstuvwxyz-_") == std::string::npos)
-    print_warning("-f " + pattern +
-                  " names no field such as %v, so each record prints only that word; the formats "
-                  "are json, jsonl, names, lines and raw");
+    return Error{Code::kInvalidArgument,
+                 "-f " + pattern +
+                     " names no field such as %v, so each record would print only that word; the "
+                     "formats are json, jsonl, names, lines and raw"};
   return std::optional(pattern);
+}
+
+std::string name_of_filters(const OptionValues& values) {
+  std::set<std::string> parts;
+  for (const std::string name : {"key", "header", "field"}) {
+    for (const std::string& text : values.list(name)) parts.insert(name + base64(text));
+  }
+  for (const std::string name : {"value", "grep"}) {
+    if (values.has(name)) parts.insert(name + base64(values.text(name)));
+  }
+  std::string joined;
+  for (const std::string& part : parts) joined += part + " ";
+  for (const std::string name : {"invert-match", "decode"}) {
+    if (!parts.empty() && values.flag(name)) joined += name;
+  }
+  return joined;
 }
 
 }  // namespace
@@ -75,8 +93,10 @@ Result<std::optional<std::string>> take_format(Invocation& invocation) {
 OptionTable view_options() {
   OptionTable table = {
       {.name = "key",
+       .type = OptionType::kRepeated,
        .unit = "KEY",
-       .help = "only records with this key, in any form that a command or the console shows it in"},
+       .help = "only records with this key, in any form that a command or the console shows it in; "
+               "may be repeated for any of several keys"},
       {.name = "value",
        .unit = "TEXT",
        .help = "only records whose value contains this text, as in the console's search; blanks "
@@ -88,7 +108,16 @@ OptionTable view_options() {
        .help = "only records with this header; may be repeated"},
       {.name = "grep",
        .unit = "RE",
-       .help = "only records whose value matches this regular expression (grep -E syntax)"},
+       .help = "only records whose value matches this regular expression (RE2 syntax)"},
+      {.name = "field",
+       .type = OptionType::kRepeated,
+       .unit = "PATH=VALUE",
+       .help = "only records whose JSON or decoded value has exactly this in a field, such as "
+               "customer.id=42; != excludes a value. May be repeated: each path must have one of "
+               "its values"},
+      {.name = "invert-match",
+       .type = OptionType::kBool,
+       .help = "only the records that the other filters would leave out"},
       {.name = "format",
        .flag = 'f',
        .unit = "PATTERN",
@@ -106,7 +135,13 @@ Result<RecordView> RecordView::of(Invocation& invocation) {
   ASSIGN(view.decoder_, decoder_of(values));
   view.uses_keys_ = values.has("key") || invocation.format_given ||
                     (values.has("format") && values.text("format").find("%k") != std::string::npos);
-  if (values.has("key")) view.key_.emplace(values.text("key"), true);
+  for (const std::string& key : values.list("key")) view.keys_.emplace_back(key, true);
+  for (const std::string& field : values.list("field")) TRY(view.fields_.add(field));
+  view.filter_name_ = name_of_filters(values);
+  view.is_inverted_ = values.flag("invert-match");
+  if (view.is_inverted_ && view.filter_name_.empty())
+    return Error{Code::kInvalidArgument,
+                 "--invert-match requires a filter, such as --key or --grep"};
   if (values.has("value")) view.value_.emplace(values.text("value"), false);
   for (const std::string& header : values.list("header")) {
     const size_t equals = header.find('=');
@@ -173,29 +208,46 @@ Result<std::optional<DecodedFields>> RecordView::select_or_stop(
   return selected;
 }
 
+void RecordView::report(const Invocation& invocation, const client::ConsumedRecord& record,
+                        const Error& error) {
+  constexpr uint64_t kMaxNotes = 10;
+  if (++undecoded_ > kMaxNotes) return;
+  invocation.note(name_of(record.where) + " at " + std::to_string(record.offset) + ": " +
+                  error.text + (undecoded_ == kMaxNotes ? "; further ones are not listed" : ""));
+}
+
 std::optional<DecodedFields> RecordView::select(const Invocation& invocation,
                                                 const client::ConsumedRecord& record) {
-  constexpr uint64_t kMaxNotes = 10;
   DecodedFields decoded;
-  const auto report = [&](const Error& error) {
-    if (++undecoded_ > kMaxNotes) return;
-    invocation.note(name_of(record.where) + " at " + std::to_string(record.offset) + ": " +
-                    error.text +
-                    (undecoded_ == kMaxNotes ? "; only -o jsonl shows further reasons" : ""));
-  };
-  if (!has_headers(record) || (key_ && !record.key)) return std::nullopt;
+  bool matches = has_headers(record) && (keys_.empty() || record.key);
+  if (!matches && !is_inverted_) return std::nullopt;
   decoding::ShownField key = shown(record, true), value = shown(record, false);
   if (uses_keys_) decoded.key = decoded_of(key);
-  if (key_ && !key_->matches(key)) {
+  const auto is_key = [&](const decoding::FieldMatcher& wanted) { return wanted.matches(key); };
+  if (matches && !keys_.empty() && std::ranges::none_of(keys_, is_key)) {
     // Keys are reported only here, because a binary integer can look like a schema ID.
-    const Error* error = key.decode_error();
-    if (error != nullptr) report(*error);
-    return std::nullopt;
+    if (const Error* error = key.decode_error()) report(invocation, record, *error);
+    if (!is_inverted_ || key.decode_error() != nullptr) return std::nullopt;
+    matches = false;
   }
   values_ += record.value ? 1 : 0;
   decoded.value = decoded_of(value);
-  if (const Error* error = value.decode_error()) report(*error);
-  if ((value_ || expression_) && !(record.value && matches_value(value))) return std::nullopt;
+  if (const Error* error = value.decode_error()) report(invocation, record, *error);
+  // A negation must not select a value only because it could not be decoded.
+  const bool is_negated = !fields_.is_empty() || (is_inverted_ && (value_ || expression_));
+  if (matches && is_negated && value.decode_error() != nullptr) return std::nullopt;
+  matches = matches && (record.value || !(value_ || expression_)) && matches_value(value);
+  if (matches && !fields_.is_empty()) {
+    const std::string* json = value.decoded_json();
+    const std::optional<bool> has_fields = fields_.matches(json != nullptr ? *json : value.bytes());
+    if (!has_fields) {
+      report(invocation, record,
+             {Code::kInvalidArgument, "--field cannot read the value, which is invalid JSON"});
+      return std::nullopt;
+    }
+    matches = *has_fields;
+  }
+  if (matches == is_inverted_) return std::nullopt;
   return decoded;
 }
 

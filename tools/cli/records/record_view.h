@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/expression.h"
+#include "tools/cli/records/json_filter.h"
 #include "tools/cli/records/record_format.h"
 
 namespace strandlog::tools {
@@ -27,10 +28,14 @@ class RecordView {
   /// Nothing if the filters drop the record. It notes the first values that it cannot decode.
   std::optional<DecodedFields> select(const Invocation& invocation,
                                       const client::ConsumedRecord& record);
-  /// For a reader that saves its position. It fails if the registry keeps the record from being
-  /// decoded now.
+  /// For a reader that saves its position, or copies. It fails if the registry keeps the record
+  /// from being decoded now.
   Result<std::optional<DecodedFields>> select_or_stop(const Invocation& invocation,
                                                       const client::ConsumedRecord& record);
+  /// False if select() would take every record as it is.
+  bool selects() const { return decoder_ || !filter_name_.empty(); }
+  /// The same for the same filters, in any order. Empty without any.
+  const std::string& filter_name() const { return filter_name_; }
   bool has_pattern() const { return pattern_.has_value(); }
   /// Otherwise select() decodes a key only if the options print or match it.
   void use_keys() { uses_keys_ = true; }
@@ -50,10 +55,16 @@ class RecordView {
   decoding::ShownField shown(const client::ConsumedRecord& record, bool is_key) const;
   /// Notes a failure of the registry.
   const std::optional<decoding::Decoded>& decoded_of(decoding::ShownField& field);
+  void report(const Invocation& invocation, const client::ConsumedRecord& record,
+              const Error& error);
   bool has_headers(const client::ConsumedRecord& record) const;
   bool matches_value(decoding::ShownField& value) const;
 
-  std::optional<decoding::FieldMatcher> key_, value_;
+  std::vector<decoding::FieldMatcher> keys_;
+  std::optional<decoding::FieldMatcher> value_;
+  JsonFilter fields_;
+  bool is_inverted_ = false;
+  std::string filter_name_;
   std::vector<HeaderFilter> headers_;
   std::optional<Expression> expression_;
   std::optional<std::string> pattern_;

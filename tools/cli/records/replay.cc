@@ -1,370 +1,156 @@
 // replay: a range of a topic once more, in the order of its time, to stdout or into a topic.
 #include <algorithm>
-#include <mutex>
-#include <thread>
 
 #include "tools/cli/frame/ask.h"
 #include "tools/cli/frame/interrupt.h"
 #include "tools/cli/frame/producing.h"
 #include "tools/cli/frame/time_text.h"
-#include "tools/cli/records/bookmark.h"
-#include "tools/cli/records/misses.h"
-#include "tools/cli/records/range_reader.h"
-#include "tools/cli/records/record_view.h"
+#include "tools/cli/records/partitioners.h"
+#include "tools/cli/records/range_printer.h"
+#include "tools/cli/records/receipt.h"
 
 namespace strandlog::tools {
 namespace {
 
-using Clock = std::chrono::steady_clock;
-using client::ConsumedRecord;
-using client::milliseconds;
-using client::TopicPartition;
+/// "10x"; "max" is 0.
+Result<double> parse_speed(const std::string& text) {
+  if (text == "max") return 0.0;
+  char* end = nullptr;
+  const double factor = std::strtod(text.c_str(), &end);
+  if (std::string(end) == "x" && factor >= 0.001 && factor <= 1e6) return factor;
+  return Error{Code::kInvalidArgument,
+               "--speed is \"" + text + "\", expected 1x, 10x, 0.5x or max"};
+}
 
-constexpr milliseconds kReplayWait{200};
-constexpr milliseconds kFlushPatience{60'000};
-constexpr milliseconds kLastPatience{1'000};   // after an interrupt
-constexpr std::chrono::seconds kLongWait{60};  // between two records: said
-
-/// How fast the time of the records passes.
-class Pace {
- public:
-  /// "10x"; "max" does not wait.
-  static Result<Pace> of(const std::string& text) {
-    Pace pace;
-    if (text == "max") return pace;
-    char* end = nullptr;
-    pace.factor_ = std::strtod(text.c_str(), &end);
-    const bool is_good = std::string(end) == "x" && pace.factor_ >= 0.001 && pace.factor_ <= 1e6;
-    if (is_good) return pace;
+Result<void> check_replay_options(const Invocation& invocation) {
+  const OptionValues& values = invocation.values;
+  for (const std::string name : {"name", "into"}) {
+    if (values.has(name) && values.text(name).empty())
+      return Error{Code::kInvalidArgument, "--" + name + " is empty"};
+  }
+  if (values.text("order") != "time" && values.text("speed") != "max")
+    return Error{Code::kInvalidArgument, "--speed requires --order time"};
+  const bool asks_once =
+      values.flag("exactly-once") && values.origin("exactly-once") != Origin::kDefault;
+  if (asks_once && !(values.has("into") && values.has("name")))
+    return Error{Code::kInvalidArgument, "--exactly-once requires --into and --name"};
+  if (values.has("into") && (values.has("format") || invocation.format_given) &&
+      !values.flag("dry-run"))
     return Error{Code::kInvalidArgument,
-                 "--speed is \"" + text + "\", expected 1x, 10x, 0.5x or max"};
-  }
-  /// When a record of that time is.
-  Clock::time_point due(int64_t timestamp_ms) {
-    if (factor_ == 0) return {};
-    if (!begun_) {
-      begun_ = Clock::now();
-      first_ms_ = timestamp_ms;
-    }
-    const double later_ms = static_cast<double>(timestamp_ms - first_ms_) / factor_;
-    return *begun_ + std::chrono::duration_cast<Clock::duration>(
-                         std::chrono::duration<double, std::milli>(later_ms));
-  }
-  static void wait(Clock::time_point due, Out& out) {
-    if (Clock::now() < due) out.flush();
-    while (!interrupted() && !out.stopped() && Clock::now() < due)
-      std::this_thread::sleep_until(std::min(due, Clock::now() + kReplayWait));
-  }
+                 "--into cannot be used with -f or -o: it prints no records"};
+  return {};
+}
 
- private:
-  double factor_ = 0;
-  std::optional<Clock::time_point> begun_;
-  int64_t first_ms_ = 0;
-};
-
-/// Copies that another topic did not take; callbacks tell it on the library's thread.
-class Refusals {
- public:
-  /// `was_sent`: its leader refused it, and more may be on its way there.
-  void take(const TopicPartition& from, int64_t offset, const client::Error& error, bool was_sent) {
-    const std::lock_guard lock(mutex_);
-    by_leader_ |= was_sent;
-    if (!first_) {
-      first_ = lifted(error);
-      first_->text = name_of(from) + " at " + std::to_string(offset) + ": " + first_->text;
-    }
-    auto& least = offsets_.try_emplace(from, offset).first->second;
-    least = std::min(least, offset);
+/// All but the topic and the filter.
+Result<void> take_replay_options(const Invocation& invocation, client::ReplaySpec& spec) {
+  const OptionValues& values = invocation.values;
+  TRY(check_replay_options(invocation));
+  const int64_t now_ms = wall_now_ms();
+  ASSIGN(spec.from, bound_of(invocation, "from", now_ms));
+  ASSIGN(spec.to, bound_of(invocation, "to", now_ms));
+  ASSIGN(spec.speed, parse_speed(values.text("speed")));
+  if (values.has("rate")) {
+    ASSIGN(spec.rate, parse_rate(values.text("rate")));
   }
-  Result<void> check() const {
-    const std::lock_guard lock(mutex_);
-    return first_ ? Result<void>(*first_) : Result<void>();
-  }
-  bool by_leader() const {
-    const std::lock_guard lock(mutex_);
-    return by_leader_;
-  }
-  /// The least of each partition.
-  Offsets offsets() const {
-    const std::lock_guard lock(mutex_);
-    return offsets_;
-  }
-
- private:
-  mutable std::mutex mutex_;
-  std::optional<Error> first_;
-  bool by_leader_ = false;
-  Offsets offsets_;
-};
-
-/// Where the records go: stdout, or another topic as they are.
-class Target {
- public:
-  Target(Invocation& invocation, RecordView view)
-      : invocation_(invocation), view_(std::move(view)) {}
-
-  Result<void> into(client::Client& client, const std::string& name, uint32_t partitions) {
-    auto admin = client.admin();
-    ASSIGN(const auto topic, find_topic(invocation_, admin, name));
-    topic_ = topic.name;
-    keeps_partitions_ = topic.partitions == partitions;
-    client::ProducerConfig any = config_for_any_record();
-    const bool is_transactional = invocation_.values.flag("exactly-once");
-    if (is_transactional) any.transactional_id = replay_id(invocation_.values.text("name"));
-    // With a client of its own, it can still commit after an interrupt.
-    std::optional<client::Client> own;
-    if (is_transactional) {
-      ASSIGN(own, invocation_.connect());
-    }
-    ASSIGN(auto producer, lift((own ? *own : client).producer(any)));
-    producer_.emplace(std::move(producer));
-    if (!is_transactional) return {};
-    TRY(lift(producer_->init_transactions()));
-    return lift(producer_->begin_transaction());
-  }
-  client::Producer& producer() { return *producer_; }
-  /// Nothing comes behind a record that is known to be refused: then this one was not sent.
-  Result<void> give(const ConsumedRecord& record) {
-    ASSIGN(const auto decoded, saves_position_ ? view_.select_or_stop(invocation_, record)
-                                               : view_.select(invocation_, record));
-    if (!decoded) return {};
-    TRY(refusals_.check());
-    ++records_;
-    if (!producer_) {
-      view_.write(invocation_, record, *decoded, records_ == 1);
-      return {};
-    }
-    client::Record copy;
-    copy.topic = topic_;
-    if (keeps_partitions_) copy.partition = record.where.partition;
-    copy.key = record.key;
-    copy.value = record.value;
-    copy.headers = record.headers;
-    copy.timestamp_ms = record.timestamp_ms;
-    auto told = [this, from = record.where, offset = record.offset](const auto& ack) {
-      if (!ack.ok()) refusals_.take(from, offset, ack.error(), true);
+  if (values.has("count")) spec.limit = static_cast<uint64_t>(values.integer("count"));
+  if (values.has("into")) spec.into = values.text("into");
+  if (values.has("name")) spec.name = values.text("name");
+  if (values.text("order") == "partition") spec.order = client::ReplayOrder::kPartition;
+  if (const std::string& name = values.text("partitioner"); name != "murmur2")
+    spec.partitioner = [name](std::string_view key, uint32_t partitions) {
+      return partition_of_key(name, key, partitions);
     };
-    const auto sent = producer_->send(std::move(copy), told);
-    if (!sent.ok()) refusals_.take(record.where, record.offset, sent.error(), false);
-    return {};  // the next one hears of it: this one is on its way, or known to be refused
-  }
-  /// When it returns, what was given is there.
-  Result<void> settle() {
-    invocation_.out->flush();
-    if (!producer_) return {};
-    const auto flushed = lift(producer_->flush(kFlushPatience));
-    TRY(refusals_.check());
-    return flushed;
-  }
-  /// The same for the last time, whatever ended it.
-  Result<void> end() {
-    if (!producer_) end_records(invocation_, records_ > 0);
-    invocation_.out->flush();
-    if (!producer_) return {};
-    // Behind a refused record as little as possible is to be there.
-    const bool waits = !refusals_.by_leader();
-    if (waits) (void)producer_->flush(kFlushPatience).ok();  // an interrupt ends this, not close()
-    const auto closed = lift(producer_->close(waits ? kLastPatience : milliseconds{0}));
-    TRY(refusals_.check());
-    return closed.ok() ? Result<void>() : closed.error();
-  }
-  /// Where the copies end that have arrived; complete after end().
-  Offsets refused() const { return refusals_.offsets(); }
-  const RecordView& view() const { return view_; }
-  uint64_t records() const { return records_; }
-
- private:
-  Invocation& invocation_;
-  RecordView view_;
-  const bool saves_position_ = invocation_.values.has("name");
-  Refusals refusals_;
-  std::string topic_;
-  bool keeps_partitions_ = false;
-  uint64_t records_ = 0;
-  std::optional<client::Producer> producer_;
-};
-
-/// Partitions merged by the time of their records, as far as those are in order; or, by --order
-/// partition, one after the other.
-class Merge {
- public:
-  Merge(Invocation& invocation, Target& target, Bookmark& bookmark, Misses& misses, Pace pace,
-        TimeLimit time_limit)
-      : invocation_(invocation),
-        target_(target),
-        bookmark_(bookmark),
-        misses_(misses),
-        pace_(pace),
-        reader_(invocation, misses, time_limit) {}
-
-  Result<void> open(client::Client& client, const Offsets& from, const Offsets& to,
-                    const std::map<TopicPartition, client::Ends>& ends) {
-    return reader_.open(client, from, to, ends);
-  }
-  Result<Exit> run() {
-    Out& out = *invocation_.out;
-    for (auto& [where, range] : reader_.ranges()) TRY(queue(range));
-    while (!next_.empty() && !interrupted() && !out.stopped()) {
-      RangeReader::Range& range = *next_.extract(next_.begin()).mapped();
-      const ConsumedRecord* record = &range.records.front();
-      const auto due = pace_.due(record->timestamp_ms);
-      if (bookmark_.is_due(std::max(due, Clock::now()))) TRY(save());
-      if (due - Clock::now() > kLongWait) tell_wait(*record, due);
-      Pace::wait(due, out);
-      if (interrupted() || out.stopped()) break;
-      TRY(target_.give(*record));
-      bookmark_.pass(record->where, record->offset + 1);
-      // It may be the one at which the last replay ended: then no other may be on its way already.
-      if (!range.has_begun && invocation_.values.has("name")) TRY(target_.settle());
-      reader_.pop(range);
-      TRY(queue(range));
-    }
-    return interrupted() ? Exit::kInterrupted : target_.view().exit_code(misses_.worst());
-  }
-
- private:
-  // A producer's clock may have been decades off.
-  void tell_wait(const ConsumedRecord& record, Clock::time_point due) const {
-    const auto left = std::chrono::duration_cast<std::chrono::seconds>(due - Clock::now());
-    invocation_.note(name_of(record.where) + " at " + std::to_string(record.offset) +
-                     " is next, in " + std::to_string(left.count()) + " s: its timestamp is " +
-                     rfc3339(record.timestamp_ms) + "; --speed max does not wait");
-  }
-  Result<void> save() {
-    TRY(target_.settle());
-    // What is still in the pipe would be lost with its reader.
-    const milliseconds timeout = invocation_.values.duration("wait-timeout");
-    if (!invocation_.out->wait_until_read(timeout)) return bookmark_.postpone();
-    return bookmark_.save();
-  }
-  Result<void> queue(RangeReader::Range& range) {
-    ASSIGN(const ConsumedRecord* record, reader_.head(range));
-    if (record == nullptr) {
-      // Markers and aborted records can follow the last record.
-      if (!interrupted()) bookmark_.pass(range.where, range.end);
-      return {};
-    }
-    next_.emplace(by_time_ ? record->timestamp_ms : record->where.partition, &range);
-    return {};
-  }
-
-  Invocation& invocation_;
-  Target& target_;
-  Bookmark& bookmark_;
-  Misses& misses_;
-  Pace pace_;
-  const bool by_time_ = invocation_.values.text("order") == "time";
-  RangeReader reader_;
-  std::multimap<int64_t, RangeReader::Range*> next_;  ///< in the order of their turns
-};
+  spec.skip_deleted = values.flag("skip-deleted");
+  spec.mark_origin = values.flag("mark-origin");
+  spec.force = values.flag("force");
+  spec.retarget = values.flag("retarget");
+  spec.exactly_once = values.flag("exactly-once");
+  return {};
+}
 
 /// What --from says is for partitions that the name does not know yet.
-void tell_fresh(const Invocation& invocation, size_t fresh, size_t all) {
+void tell_resumed(const Invocation& invocation, const client::ReplayPlan& plan) {
   const std::string name = "\"" + invocation.values.text("name") + "\"";
-  if (fresh == all) {
-    invocation.note("no saved position for " + name + ": starting at --from");
-  } else if (fresh > 0) {
-    invocation.note(std::to_string(fresh) + " of " + std::to_string(all) + " partitions " +
-                    (fresh == 1 ? "is" : "are") + " new to " + name + ": starting at --from there");
+  const auto fresh = std::ranges::count(plan.ranges, false, &client::ReplayRange::is_resumed);
+  if (fresh == std::ssize(plan.ranges))
+    return invocation.note("no saved position for " + name + ": starting at --from");
+  if (fresh > 0) {
+    invocation.note(std::to_string(fresh) + " of " + std::to_string(plan.ranges.size()) +
+                    " partitions " + (fresh == 1 ? "is" : "are") + " new to " + name +
+                    ": starting at --from there");
   } else if (invocation.values.origin("from") == Origin::kFlag) {
     invocation.note(name + " resumes from its saved position; --from is ignored");
   }
+  if (plan.from_timestamp_ms)
+    invocation.note(name + " leaves out timestamps before " + rfc3339(*plan.from_timestamp_ms) +
+                    ", like its first run");
 }
 
-/// For a named replay, which has stopped at the first later timestamp in each partition.
-void warn_of_earlier_timestamps(const Invocation& invocation, client::Client& client,
-                                client::Consumer& consumer, const Offsets& stops,
-                                int64_t before_ms) {
-  const auto warn = [&]() -> Result<void> {
-    ASSIGN(const auto ends, lift(consumer.ends(partitions_in(stops))));
-    Offsets to;
-    for (const auto& [where, range] : ends) to[where] = range.end;
-    Misses misses(invocation);
-    RangeReader rest(invocation, misses, TimeLimit(before_ms));
-    TRY(rest.open(client, stops, to, ends));
-    for (auto& [where, range] : rest.ranges()) {
-      ASSIGN(const ConsumedRecord* record, rest.head(range));
-      if (record == nullptr) continue;
-      print_warning(name_of(where) + " has stopped at offset " + std::to_string(stops.at(where)) +
-                    ", whose timestamp is not before --to; the earlier record at offset " +
-                    std::to_string(record->offset) + " waits for a run with a later --to");
-      break;
-    }
-    return {};
-  };
-  if (const auto looked = warn(); !looked.ok())
-    print_warning("earlier timestamps may follow the saved position: " + looked.error().text);
+Result<client::Replay> plan_replay(Invocation& invocation, client::Client& client,
+                                   client::ReplaySpec& spec, RangePrinter& printer) {
+  auto admin = client.admin();
+  ASSIGN(const auto topic, find_topic(invocation, admin, spec.topic));
+  ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
+  for (const client::TopicPartition& where : partitions) spec.partitions.push_back(where.partition);
+  if (!spec.into.empty()) TRY(find_topic(invocation, admin, spec.into));
+  printer.filter(spec);
+  auto replay = lift(client.replay(spec));
+  if (!replay.ok()) return explained_range(invocation, replay.error());
+  printer.tell(replay->plan());
+  if (!spec.name.empty()) tell_resumed(invocation, replay->plan());
+  return replay;
 }
 
-Result<Exit> replay(Invocation& invocation) {
-  const OptionValues& values = invocation.values;
-  const int64_t now_ms = wall_now_ms();
-  ASSIGN(const auto begin, parse_position(values.text("from"), now_ms));
-  ASSIGN(auto end, parse_position(values.text("to"), now_ms));
-  ASSIGN(const auto pace, Pace::of(values.text("speed")));
-  if (values.text("order") != "time" && values.text("speed") != "max") {
-    return Error{Code::kInvalidArgument, "--speed requires --order time"};
-  }
-  if (values.has("into") && values.flag("decode"))
-    return Error{Code::kInvalidArgument,
-                 "--into cannot be used with --decode: it copies records unchanged"};
-  const bool is_exactly_once = values.flag("exactly-once");
-  if (is_exactly_once && !(values.has("into") && values.has("name"))) {
-    return Error{Code::kInvalidArgument, "--exactly-once requires --into and --name"};
-  }
+/// It keeps `receipt` up to date.
+Result<Exit> run_replay(Invocation& invocation, client::ReplaySpec& spec, Json& receipt) {
+  const auto begun = std::chrono::steady_clock::now();
+  const bool is_dry_run = invocation.values.flag("dry-run");
   ASSIGN(auto view, RecordView::of(invocation));
+  RangePrinter printer(invocation, std::move(view));
   ASSIGN(auto client, invocation.connect());
   const OnInterrupt on_interrupt([&client] { client.interrupt(); });
-  auto admin = client.admin();
-  ASSIGN(const auto topic, find_topic(invocation, admin, invocation.positionals[0]));
-  ASSIGN(const auto partitions, chosen_partitions(invocation, topic));
-  ASSIGN(auto consumer, lift(client.consumer({})));
-  ASSIGN(const auto ends, lift(consumer.log_ends(partitions)));
-  // A saved position must not pass a record that a later run needs.
-  const TimeLimit time_limit =
-      values.has("name") ? TimeLimit() : TimeLimit::take_from(invocation, end);
-  ASSIGN(const auto to, offsets_inside(invocation, client, "--to", end, ends));
-  Target target(invocation, std::move(view));
-  if (values.has("into") && (values.has("format") || invocation.format_given)) {
-    return Error{Code::kInvalidArgument,
-                 "--into cannot be used with -f or -o: it prints no records"};
+  ASSIGN(auto replay, plan_replay(invocation, client, spec, printer));
+  const bool has_table = is_dry_run && invocation.format == OutputFormat::kTable;
+  if (has_table) invocation.out->write(plan_table(replay.plan()));
+  invocation.out->flush();
+  const auto ran = is_dry_run ? replay.rehearse(&printer) : replay.run(&printer);
+  const client::ReplayReceipt& counts = replay.receipt();
+  auto exit = printer.outcome(ran, counts, invocation.values.has("receipt"));
+  receipt = receipt_json(spec, replay.plan(), counts, exit.ok() && *exit == Exit::kDone);
+  const std::string summary =
+      std::to_string(counts.read) + " read, " + std::to_string(counts.matched) + " matched";
+  if (is_dry_run) {
+    receipt["dry_run"] = true;
+    invocation.print({receipt, summary + "; dry run: nothing was written\n"});
+    return exit;
   }
-  Bookmark bookmark;
-  if (values.has("name")) TRY(bookmark.open(invocation, values.text("name"), partitions));
-  if (values.has("into")) TRY(target.into(client, values.text("into"), topic.partitions));
-  if (is_exactly_once) bookmark.save_with(target.producer());
-  Misses misses(invocation);
-  ASSIGN(auto from, bookmark.remembered(ends, misses));
-  auto fresh = ends;
-  std::erase_if(fresh, [&](const auto& one) { return from.contains(one.first); });
-  if (values.has("name")) tell_fresh(invocation, fresh.size(), ends.size());
-  if (!fresh.empty()) {
-    ASSIGN(auto begun, start_offsets(invocation, client, consumer, begin, fresh));
-    from.merge(begun);
-  }
-  TRY(bookmark.begin(from));
-  const auto begun = Clock::now();
-  Merge merge(invocation, target, bookmark, misses, pace, time_limit);
-  TRY(merge.open(client, from, to, ends));
-  const auto result = merge.run();
-  // The last transaction commits before the producer closes. After an error it is aborted.
-  Result<void> saved = is_exactly_once && result.ok() ? target.settle() : Result<void>();
-  if (is_exactly_once && result.ok() && saved.ok()) saved = bookmark.save();
-  const auto ended = target.end();
-  const milliseconds timeout = values.duration("wait-timeout");
-  const bool is_seen = !values.has("name") || invocation.out->wait_until_read(timeout);
-  if (is_seen && !is_exactly_once) saved = bookmark.save(target.refused());
-  if (!is_seen && !invocation.out->stopped()) saved = unread_output(timeout);
-  if (result.ok() && values.has("name") && end.is_record_time && !interrupted())
-    warn_of_earlier_timestamps(invocation, client, consumer, to, end.count);
-  const std::chrono::duration<double> seconds = Clock::now() - begun;
-  invocation.note(std::to_string(target.records()) + " records of " + std::to_string(from.size()) +
-                  " partitions, " + fixed(seconds.count(), 1) + " s");
-  if (!result.ok()) return result;
-  if (interrupted()) return Exit::kInterrupted;
-  if (!ended.ok()) return ended.error();
-  if (!saved.ok()) return saved.error();
-  return result;
+  const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - begun;
+  invocation.note(std::to_string(counts.written) + " records of " +
+                  std::to_string(replay.plan().ranges.size()) + " partitions, " +
+                  fixed(seconds.count(), 1) + " s; " + summary +
+                  (receipt["complete"] == true ? ", complete" : ", not complete"));
+  return exit;
+}
+
+// The file says "not complete" from the start, so that a killed run leaves no older receipt behind.
+Result<Exit> replay(Invocation& invocation) {
+  client::ReplaySpec spec{invocation.positionals[0]};
+  spec.wait_timeout = invocation.values.duration("wait-timeout");
+  const Result<void> taken = take_replay_options(invocation, spec);
+  client::ReplayPlan unplanned;
+  unplanned.is_exactly_once = spec.exactly_once && !spec.name.empty() && !spec.into.empty();
+  Json receipt = receipt_json(spec, unplanned, {}, false);
+  const auto run = [&] {
+    return taken.ok() ? run_replay(invocation, spec, receipt) : taken.error();
+  };
+  if (!invocation.values.has("receipt")) return run();
+  const std::string& path = invocation.values.text("receipt");
+  TRY(write_receipt(path, receipt));
+  auto exit = run();
+  if (!exit.ok()) receipt["error"] = exit.error().text;
+  const auto written = write_receipt(path, receipt);
+  if (exit.ok()) TRY(written);
+  return exit;
 }
 
 }  // namespace
@@ -388,6 +174,7 @@ std::vector<Command> replay_commands() {
        .help = "write the records to this topic with their keys, headers and timestamps; they keep "
                "their partition number if both topics have the same partition count, and are "
                "otherwise partitioned by key"},
+      partitioner_option(),
       {.name = "order",
        .type = OptionType::kChoice,
        .fallback = "time",
@@ -398,26 +185,47 @@ std::vector<Command> replay_commands() {
        .fallback = "max",
        .help = "replay speed relative to the timestamps: 1x (original pace), 10x, 0.5x, or max (no "
                "waiting)"},
+      {.name = "rate", .unit = "N/s", .help = "maximum number of records per second"},
+      {.name = "count",
+       .flag = 'n',
+       .type = OptionType::kInteger,
+       .min = 0,
+       .help = "stop after this many records"},
       {.name = "name",
-       .help = "save progress under this name and resume from it next time, ignoring --from. Run "
-               "only one replay per name at a time. After a kill, about one second of records is "
-               "repeated. Progress is stored as the offsets of consumer group replay.NAME, which "
-               "expire after offsets.retention (7 days) without a run"},
+       .help = "save progress under this name and resume from it next time, ignoring --from. The "
+               "name belongs to its topic, target and filters. Progress is stored as the offsets "
+               "of consumer group replay.NAME, which stay until group delete"},
       {.name = "exactly-once",
        .type = OptionType::kBool,
-       .help = "with --into and --name: write records and progress in transactions, so that no "
-               "record is repeated after a kill. The transactional ID is replay.NAME"},
+       .fallback = "true",
+       .help = "with --into and --name: write records and progress in transactions with the ID "
+               "replay.NAME. With false, a kill repeats about one second of records"},
+      {.name = "mark-origin",
+       .type = OptionType::kBool,
+       .help = "with --into: add the header strandlog-origin, with TOPIC/PARTITION/OFFSET"},
+      {.name = "force",
+       .type = OptionType::kBool,
+       .help = "with --into: copy even into a compacted topic that has records, where the copies "
+               "replace the newer values of their keys"},
+      skip_deleted_option(),
+      {.name = "dry-run",
+       .type = OptionType::kBool,
+       .help = "print the plan, then read and count the records, but write and save nothing"},
+      {.name = "receipt",
+       .unit = "FILE",
+       .help = "write a JSON object to this file, with the counts read, matched and written, the "
+               "gaps, and whether the replay is complete"},
       {.name = "wait-timeout",
        .type = OptionType::kDuration,
        .unit = "s",
        .fallback = "30s",
        .min = 1,
        .max = 86400000,
-       .help = "fail if no record arrives for this long"},
+       .help = "fail if no record arrives, or a transaction stays open, for this long"},
       {.name = "retarget",
        .type = OptionType::kBool,
-       .help = "with --name: resume from the saved position, although the last run wrote somewhere "
-               "else"}};
+       .help = "with --name: resume from the saved position, although the topic, the target or the "
+               "filters have changed"}};
   for (auto& option : view_options()) options.push_back(std::move(option));
   return {
       {.path = "replay",
@@ -426,11 +234,14 @@ std::vector<Command> replay_commands() {
        .positionals = {{.name = "TOPIC", .help = "the topic to read"}},
        .examples = {"strandlog replay orders --from @-1h --to @-30m",
                     "strandlog replay orders --from @-1h --speed 10x --key 42",
-                    "strandlog replay orders --into orders-again --name copy"},
-       .json = "the same as for consume",
+                    "strandlog replay orders --field customer.id=42 --dry-run",
+                    "strandlog replay orders --into orders-again --name copy --receipt copy.json"},
+       .json = "the same as for consume; with --dry-run, the receipt",
        .exits = asking(
            {{Exit::kNotFound, "no such topic or partition, or out of range"},
-            {Exit::kConflict, "--name was used with another target, or is in use"},
+            {Exit::kConflict,
+             "--name was used with another topic, target or filter, or is in use; or the target is "
+             "compacted"},
             {Exit::kPartial, "some records cannot be read, or an open transaction holds them back"},
             {Exit::kCorruption, "some records are corrupt and cannot be read"}}),
        .handler = replay}};

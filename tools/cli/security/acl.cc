@@ -113,7 +113,7 @@ Result<Exit> acl_delete(Invocation& invocation) {
     return explained(invocation, deleted.error());
   if (missing > 0) print_warning(std::to_string(missing) + " of the ACLs did not exist");
   invocation.print(acls_report(acls));
-  return Exit::kDone;
+  return missing > 0 ? Exit::kPartial : Exit::kDone;
 }
 
 Result<Exit> acl_list(Invocation& invocation) {
@@ -189,7 +189,8 @@ std::vector<Command> acl_commands() {
        .positionals = positionals,
        .examples = {"strandlog acl delete alice read --topic orders"},
        .json = json,
-       .exits = asking({{Exit::kNotFound, "none of the ACLs exists"}}),
+       .exits = asking({{Exit::kNotFound, "none of the ACLs exists"},
+                        {Exit::kPartial, "some of them did not exist; the others are deleted"}}),
        .handler = acl_delete},
       {.path = "acl list",
        .summary = "list the ACLs",
