@@ -1,0 +1,100 @@
+"""A named replay into a topic beside `kcat -C | kcat -P`, in turns; and its memory and its width."""
+
+import argparse
+import json
+import os
+import pathlib
+import random
+import shlex
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+import uuid
+
+sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
+import cluster as c
+
+
+def order():
+    customer = str(uuid.UUID(int=random.getrandbits(128)))
+    note = "deliver to the side door after six, ring twice and wait"
+    fields = {"order": random.getrandbits(30), "customer": customer, "cents": random.randrange(10**5)}
+    return fields | {"status": random.choice(["paid", "open"]), "note": note}
+
+
+def write_lines(path, size, count):
+    with open(path, "w") as lines:
+        for _ in range(count):
+            lines.write(f"k{random.randrange(500_000)}|{json.dumps([order() for _ in range(size // 190)])}\n")
+
+
+def fill(k, path, times=1):
+    k.on_cluster("topic", "create", "source", "ours", "theirs", "-p", "6")
+    for _ in range(times):
+        with open(path) as lines:
+            k.on_cluster("produce", "source", "-K", "|", stdin=lines)
+    os.sync()
+
+
+def replay(k, target="ours"):
+    """Its seconds, and its peak memory in MB."""
+    began = time.monotonic()
+    words = ("replay", "source", "--into", target, "--name", target, "-q")
+    process = k.launch("-s", k.servers, *words)
+    _, status, usage = os.wait4(process.pid, 0)
+    c.same(status, 0)
+    return time.monotonic() - began, usage.ru_maxrss / 1024
+
+
+def pipe(k):
+    kcat = f"kcat -b {shlex.quote(k.kafka_servers)} -K '|'"
+    ahead = "-X queued.min.messages=2000000 -X queued.max.messages.kbytes=1000000"
+    read = f"{kcat} -C -t source -e -q -X fetch.wait.max.ms=10 {ahead}"
+    began = time.monotonic()
+    line = f"{read} | {kcat} -P -t theirs -z lz4 -X acks=all"
+    subprocess.run(["bash", "-o", "pipefail", "-c", line], check=True)
+    return time.monotonic() - began
+
+
+def speed(path, turns):
+    for size, count in ((200, 1_500_000), (10_000, 50_000)):
+        write_lines(path, size, count)
+        runs = []
+        for _ in range(turns):
+            with c.Cluster() as k:
+                fill(k, path)
+                runs.append((replay(k)[0], pipe(k)))
+        ours, theirs = map(statistics.median, zip(*runs, strict=True))
+        print(f"{size} bytes: {count / ours:.0f} per s, kcat {count / theirs:.0f}, ratio {theirs / ours:.2f}")
+
+
+def memory(path, _):
+    write_lines(path, 10_000, 10_000)
+    for gigabytes in (1, 10):
+        with c.Cluster(1) as k:
+            fill(k, path, times=10 * gigabytes)
+            print(f"{gigabytes} GB: %.1f s, %.0f MB of memory" % replay(k))
+
+
+def width(path, _):
+    write_lines(path, 200, 300_000)
+    with c.Cluster(1) as k:
+        k.on_cluster("topic", "create", "source", "ours", "-p", "10000", "--timeout", "10m")
+        k.on_cluster("topic", "create", "narrow", "-p", "6")
+        with open(path) as lines:
+            k.on_cluster("produce", "source", "-K", "|", stdin=lines)
+        for target in ("ours", "narrow"):
+            print(f"10,000 partitions into {target}: %.1f s, %.0f MB of memory" % replay(k, target))
+            c.same(k.on_cluster("cat", target).stdout.count(b"\n"), 300_000)
+
+
+if __name__ == "__main__":
+    PARTS = {"speed": speed, "memory": memory, "width": width}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("part", choices=PARTS)
+    parser.add_argument("--turns", type=int, default=3)
+    arguments = parser.parse_args()
+    with tempfile.NamedTemporaryFile(dir="/var/tmp") as scratch:
+        PARTS[arguments.part](scratch.name, arguments.turns)
