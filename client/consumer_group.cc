@@ -311,15 +311,10 @@ std::map<TopicPartition, int64_t> Consumer::Impl::proven_positions() const {
   return offsets;
 }
 
-Result<void> Consumer::Impl::commit(const std::map<TopicPartition, int64_t>& offsets) {
-  if (config_.group_id.empty()) return no_group("commit()");
-  if (runtime().on_own_thread()) {
-    return public_error(strandlog::Code::kInvalidArgument,
-                        "commit() cannot be called from a callback: it would deadlock");
-  }
-  if (offsets.empty()) return {};
+Result<void> Consumer::Impl::prepare_commit(const std::map<TopicPartition, int64_t>& offsets) {
   TRY(check_not_negative(offsets));
   processed(offsets);
+  if (runtime().on_own_thread()) return {};  // a callback cannot wait for a lookup
   TopicIds ids(runtime(), client_->config.request_timeout.count());
   for (const auto& [where, offset] : offsets) {
     if (assigned_.contains(where)) continue;  // it was there
@@ -327,6 +322,17 @@ Result<void> Consumer::Impl::commit(const std::map<TopicPartition, int64_t>& off
     // Interrupted, it is on its way all the same.
     if (!exists.ok() && exists.error().code != Code::kInterrupted) return exists;
   }
+  return {};
+}
+
+Result<void> Consumer::Impl::commit(const std::map<TopicPartition, int64_t>& offsets) {
+  if (config_.group_id.empty()) return no_group("commit()");
+  if (runtime().on_own_thread()) {
+    return public_error(strandlog::Code::kInvalidArgument,
+                        "commit() cannot be called from a callback: it would deadlock");
+  }
+  if (offsets.empty()) return {};
+  TRY(prepare_commit(offsets));
   struct Outcome {
     explicit Outcome(Turns* turns) : gate(turns) {}
     Gate gate;
@@ -354,8 +360,7 @@ void Consumer::Impl::processed(const std::map<TopicPartition, int64_t>& offsets)
 
 Result<void> Consumer::Impl::commit_async(const std::map<TopicPartition, int64_t>& offsets,
                                           std::function<void(Result<void>)> done) {
-  TRY(check_not_negative(offsets));
-  processed(offsets);
+  TRY(prepare_commit(offsets));
   post_commit(
       offsets, done ? std::move(done) : [](const Result<void>&) {});
   return {};

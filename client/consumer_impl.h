@@ -154,6 +154,8 @@ class STRANDLOG_HIDDEN Consumer::Impl : public FetchSink, public GroupSink {
   bool is_added(const TopicPartition& where) const;
   void say_where_it_began(const std::map<TopicPartition, int64_t>& offsets);
   void begin(const std::map<TopicPartition, int64_t>& offsets);
+  /// Checks the offsets, and looks up the partitions that are not assigned.
+  Result<void> prepare_commit(const std::map<TopicPartition, int64_t>& offsets);
   void post_commit(const std::map<TopicPartition, int64_t>& offsets, GroupCore::Committed done);
   void commit_now_and_then();
   std::set<TopicPartition> now_read() const;

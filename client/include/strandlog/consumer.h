@@ -183,7 +183,8 @@ class STRANDLOG_API Consumer {
   Result<void> commit();
   Result<void> commit(const std::map<TopicPartition, int64_t>& offsets);
   /// As commit(), without waiting: `done` is called once, on the library's thread, unless the
-  /// consumer ends before. A second thread is refused at once, on its own.
+  /// consumer ends before. A second thread is refused at once, on its own. It only waits to look up
+  /// the topic of a partition that is not assigned.
   void commit_async(std::function<void(Result<void>)> done = {});
   template <class = void>  // so that commit_async({}) is not ambiguous
   void commit_async(const std::map<TopicPartition, int64_t>& offsets) {
