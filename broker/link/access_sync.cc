@@ -194,7 +194,7 @@ Async<> AccessSync::follow(SyncRound& round, std::set<std::string> groups) {
   if (link.copies_acls && !(access.scope.has_acls && access.scope.may_add_acls))
     access.scope.may_add_logins = false;
   note_acls_without_login(round, access);
-  AWAIT_TRY(apply_image(round, access.image, std::move(access.scope), apply_access));
+  AWAIT_TRY(apply_image(round, access.image, std::move(access.scope), StateKind::Id::kAccess));
   co_return {};
 }
 

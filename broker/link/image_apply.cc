@@ -29,18 +29,16 @@ Async<> run_command(LinkContext& context, wire::RequestBody command) {
 }
 
 StateChanges changes_of_round(const SyncRound& round, const StateImage& image, LinkScope scope,
-                              StateKind::Apply* apply) {
+                              StateKind::Id kind) {
   const LinkContext& context = round.context;
   scope.row = &round.link;
-  const auto kind =
-      std::ranges::find(state_kinds(), apply, [](const auto& one) { return &one.apply; });
-  return kind->changes_for({Move::kLink,
-                            image,
-                            context.catalog,
-                            context.config,
-                            context.turn.wall_ms,
-                            {},
-                            std::move(scope)});
+  return state_kind(kind).changes_for({Move::kLink,
+                                       image,
+                                       context.catalog,
+                                       context.config,
+                                       context.turn.wall_ms,
+                                       {},
+                                       std::move(scope)});
 }
 
 // The effects that share a text become one list.
@@ -55,8 +53,8 @@ void add_effects(SyncRound& round, const std::vector<wire::PlanEffect>& all) {
 }  // namespace
 
 Async<> apply_image(SyncRound& round, const StateImage& image, LinkScope scope,
-                    StateKind::Apply* apply) {
-  StateChanges changes = changes_of_round(round, image, std::move(scope), apply);
+                    StateKind::Id kind) {
+  StateChanges changes = changes_of_round(round, image, std::move(scope), kind);
   add_effects(round, changes.effects);
   if (round.is_plan) co_return {};
   std::set<LinkSubject> failed;

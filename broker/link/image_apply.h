@@ -6,10 +6,9 @@
 
 namespace strandlog::broker {
 
-/// Runs the commands of the kind that `apply` belongs to, unless the round is a plan. Its effects
+/// Runs the commands of that kind, unless the round is a plan. Its effects
 /// become the round's findings. A topic or a queue that fails does not hold the others back. Any
 /// other failure ends it, because the order of the commands matters.
-Async<> apply_image(SyncRound& round, const StateImage& image, LinkScope scope,
-                    StateKind::Apply* apply);
+Async<> apply_image(SyncRound& round, const StateImage& image, LinkScope scope, StateKind::Id kind);
 
 }  // namespace strandlog::broker

@@ -4,7 +4,6 @@
 
 #include "base/option_types.h"
 #include "broker/link/image_apply.h"
-#include "broker/state/topic_state.h"
 
 namespace strandlog::broker {
 namespace {
@@ -63,7 +62,7 @@ Async<> copy_log_starts(SyncRound& round, std::vector<SourcePartition> partition
     image.topics.back().partitions.resize(name.index + 1);
     image.topics.back().partitions.back().deleted_below = std::min(start, end->second);
   }
-  AWAIT_TRY(apply_image(round, image, {}, apply_offset_ranges));
+  AWAIT_TRY(apply_image(round, image, {}, StateKind::Id::kLogStarts));
   co_return starts.error ? Result<void>(*starts.error) : Result<void>();
 }
 
@@ -167,11 +166,11 @@ Async<> TopicSync::follow(SyncRound& round, std::vector<std::string> names) {
     if (round.context.catalog.topic_named(name) == nullptr) created.topics.push_back(point);
     image.topics.push_back(std::move(point));
   }
-  AWAIT_TRY(apply_image(round, image, {}, apply_topics));
+  AWAIT_TRY(apply_image(round, image, {}, StateKind::Id::kTopics));
   // Which configs are inherited is stored under the topic's ID, which a new topic has only now.
   std::erase_if(created.topics,
                 [&](const auto& one) { return round.copy_of(one.name) == nullptr; });
-  AWAIT_TRY(apply_image(round, created, {}, apply_topics));
+  AWAIT_TRY(apply_image(round, created, {}, StateKind::Id::kTopics));
   co_return {};
 }
 

@@ -6,7 +6,6 @@
 #include "broker/link/image_apply.h"
 #include "broker/link/topic_sync.h"
 #include "broker/queue/delivery_state.h"
-#include "broker/state/queue_state.h"
 
 namespace strandlog::broker {
 namespace {
@@ -307,7 +306,7 @@ Async<> WholeQueues::apply(SyncRound& round, const Capture& capture) {
   add_link_names(round.findings.notes,
                  "these queues keep their configs, because they read topics of this cluster",
                  shared);
-  AWAIT_TRY(apply_image(round, capture.state.image, scope, apply_queues));
+  AWAIT_TRY(apply_image(round, capture.state.image, scope, StateKind::Id::kQueues));
   AWAIT_TRY(round.context.confirm_catalog());
   std::vector<std::string> names;
   TaskGroup<> copies(kQueuesAtOnce);
@@ -321,7 +320,7 @@ Async<> WholeQueues::apply(SyncRound& round, const Capture& capture) {
     const Result<void> copied = co_await copying;
     round.check("queue " + name, copied, LinkSubject::group(name));
   }
-  AWAIT_TRY(apply_image(round, capture.state.image, scope, apply_jobs));
+  AWAIT_TRY(apply_image(round, capture.state.image, scope, StateKind::Id::kJobs));
   co_return {};
 }
 

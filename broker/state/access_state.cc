@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "broker/state/earlier_copies.h"
-#include "broker/state/followed_access.h"
+#include "broker/state/row_state.h"
 
 namespace strandlog::broker {
 namespace {
@@ -49,13 +49,23 @@ security::Quota with_all_limits(security::Quota quota) {
   return quota;
 }
 
-/// The image's links that the destination does not get.
-std::set<std::string> dropped_links(const StateMove& move) {
-  std::set<std::string> names;
-  for (const auto& [name, link] : move.image.configs.tables().links) {
-    if (!move.keeps_link(link)) names.insert(name);
+/// What the image's links have copied stays known, although only the `kept` ones remain.
+void add_access(const StateMove& move, AccessCommands commands, const std::set<std::string>& kept,
+                StateChanges& changes) {
+  if (!move.config.security.is_on()) {
+    if (commands.empty()) return;
+    return changes.note(effects::kOmitted, "access", "",
+                        "users, ACLs and their quotas: this cluster has no security, so anyone who "
+                        "reaches it can read all topics");
   }
-  return names;
+  for (wire::ChangeAccess& command : commands)
+    changes.commands.emplace_back(wire::AlterAccessRequest{std::move(command)});
+  std::set<std::string> dropped;
+  for (const auto& [name, link] : move.image.configs.tables().links) {
+    if (!kept.contains(name)) dropped.insert(name);
+  }
+  changes.add_all(
+      plan_earlier_copies(move.catalog, move.image.access, move.image.configs.tables(), dropped));
 }
 
 }  // namespace
@@ -111,22 +121,13 @@ void capture_access(const StateSource& source, StateImage& image) {
   image.access = source.catalog.access();
 }
 
-void apply_access(const StateMove& move, StateChanges& changes) {
-  if (move.is_link()) return follow_access(move, changes);
-  const AccessTables& wanted = move.image.access;
-  const AccessTables& present = move.catalog.access();
-  AccessCommands commands =
-      move.is_recovery() ? plan_equal_access(wanted, present) : plan_added_access(wanted, present);
-  if (!move.config.security.is_on()) {
-    if (commands.empty()) return;
-    return changes.note(effects::kOmitted, "access", "",
-                        "users, ACLs and their quotas: this cluster has no security, so anyone who "
-                        "reaches it can read all topics");
-  }
-  for (wire::ChangeAccess& command : commands)
-    changes.commands.emplace_back(wire::AlterAccessRequest{std::move(command)});
-  changes.add_all(
-      plan_earlier_copies(move.catalog, wanted, move.image.configs.tables(), dropped_links(move)));
+void restore_access(const StateMove& move, StateChanges& changes) {
+  add_access(move, plan_added_access(move.image.access, move.catalog.access()), {}, changes);
+}
+
+void recover_access(const StateMove& move, StateChanges& changes) {
+  add_access(move, plan_equal_access(move.image.access, move.catalog.access()),
+             surviving_links(move), changes);
 }
 
 }  // namespace strandlog::broker

@@ -6,7 +6,8 @@
 namespace strandlog::broker {
 
 void capture_access(const StateSource& source, StateImage& image);
-void apply_access(const StateMove& move, StateChanges& changes);
+void restore_access(const StateMove& move, StateChanges& changes);
+void recover_access(const StateMove& move, StateChanges& changes);
 
 /// The commands that give `to` what only `from` has. Nobody has more rights in between.
 std::vector<wire::ChangeAccess> plan_added_access(const AccessTables& from, const AccessTables& to);

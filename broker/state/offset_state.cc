@@ -38,11 +38,7 @@ const wire::CommittedOffset* find_offset(const GroupOffsets& offsets, const std:
   return item == items->second.end() ? nullptr : &item->second;
 }
 
-void apply_offsets(const StateMove& move, StateChanges& changes) {
-  if (move.is_recovery() || move.is_link()) return;
-  // Under another name, the groups would show a lag in a topic that they do not read.
-  const bool is_wanted = move.move == Move::kClusterRestore || move.restore.restores_offsets ||
-                         move.restore.new_name == move.restore.topic;
+void restore_offsets(const StateMove& move, StateChanges& changes) {
   std::map<TopicId, std::pair<const store::TopicPoint*, const CatalogTopic*>> topics;
   for (const store::TopicPoint* source : move.topics())
     topics[source->id] = {source, move.target_of(*source)};
@@ -52,11 +48,6 @@ void apply_offsets(const StateMove& move, StateChanges& changes) {
     for (auto [where, item] : items) {
       const auto found = topics.find(where.topic);
       if (found == topics.end()) continue;
-      if (!is_wanted) {
-        changes.note(effects::kDropped, "group", group,
-                     "it gets no offsets in topic " + move.restore.new_name);
-        break;
-      }
       const auto [source, target] = found->second;
       if (target == nullptr || where.partition >= source->partitions.size()) continue;
       // A group may have read further than a partition's old state reaches.
@@ -70,6 +61,20 @@ void apply_offsets(const StateMove& move, StateChanges& changes) {
   }
   for (wire::groups::Commit& commit : commits)
     changes.commands.emplace_back(wire::CommitOffsetsRequest{std::move(commit)});
+}
+
+// Under another name, the groups would show a lag in a topic that they do not read.
+void restore_topic_offsets(const StateMove& move, StateChanges& changes) {
+  if (move.restore.restores_offsets || move.restore.new_name == move.restore.topic)
+    return restore_offsets(move, changes);
+  for (const store::TopicPoint* source : move.topics()) {
+    const auto is_in_source = [source](const auto& one) { return one.first.topic == source->id; };
+    for (const auto& [group, items] : move.image.offsets) {
+      if (!is_queue(move.catalog, group) && std::ranges::any_of(items, is_in_source))
+        changes.note(effects::kDropped, "group", group,
+                     "it gets no offsets in topic " + move.restore.new_name);
+    }
+  }
 }
 
 GroupOffsets offsets_in_same_logs(const StateImage& image, const Catalog& catalog) {

@@ -5,9 +5,8 @@
 
 namespace strandlog::broker {
 
-/// Only a restore gets commands here. Each partition of __groups is recovered by itself, and a
-/// link needs the offsets that the coordinators have (broker/link/group_sync.h).
-void apply_offsets(const StateMove& move, StateChanges& changes);
+void restore_offsets(const StateMove& move, StateChanges& changes);
+void restore_topic_offsets(const StateMove& move, StateChanges& changes);
 
 /// One lost partition of __groups.
 struct SurvivingOffsets {

@@ -58,6 +58,68 @@ void restore_queues_of_topic(const StateMove& move, const store::TopicPoint& sou
   }
 }
 
+/// The newest ones, with the source's own subscription as the last unless it goes on.
+std::vector<wire::FormerSubscription> lineage_of(const store::TopicPoint& source,
+                                                 const std::string& queue, Index source_id,
+                                                 const TopicId& topic, Index id) {
+  std::vector<wire::FormerSubscription> all;
+  for (const store::TopicPoint::FormerQueue& one : source.former_queues) {
+    if (one.queue == queue) all.push_back({queue, id, one.topic, one.subscription});
+  }
+  if (topic != source.id) all.push_back({queue, id, source.id, source_id});
+  if (all.size() > kMaxFormerSubscriptions)
+    all.erase(all.begin(), all.end() - kMaxFormerSubscriptions);
+  return all;
+}
+
+void add_lineages(const StateMove& move, QueuesByTopic queues, StateChanges& changes) {
+  for (const store::TopicPoint* source : move.topics()) {
+    const CatalogTopic* target = move.target_of(*source);
+    if (target == nullptr) continue;
+    wire::RestoreState::Topic item{target->id};
+    for (const auto& [queue, source_id] : queues[source->id]) {
+      const auto present = find_subscription(move.catalog, queue, target->id);
+      if (!present) continue;
+      for (auto& one : lineage_of(*source, queue, source_id, target->id, present->id)) {
+        if (std::ranges::count(target->former, one) == 0) item.former.push_back(std::move(one));
+      }
+    }
+    if (!item.former.empty()) changes.commands.emplace_back(wire::RestoreState{{std::move(item)}});
+  }
+}
+
+}  // namespace
+
+QueuesByTopic queues_by_topic(const DynamicConfigs& configs) {
+  QueuesByTopic queues;
+  for (const auto& [queue, topics] : configs.tables().subscriptions) {
+    for (const auto& [topic, subscription] : topics) queues[topic][queue] = subscription.id;
+  }
+  return queues;
+}
+
+void capture_queues(const StateSource& source, StateImage& image) {
+  for (const auto& row : plan_whole_rows(source.catalog.configs(), rows_of(RowClass::kQueues)))
+    image.configs.apply(row);
+}
+
+void restore_all_queues(const StateMove& move, StateChanges& changes) {
+  const std::map<TopicId, TopicId> ids = move.target_ids();
+  for (wire::ChangeConfigs& row : plan_whole_rows(move.image.configs, rows_of(RowClass::kQueues)))
+    changes.commands.emplace_back(with_topic_ids(std::move(row), ids));
+}
+
+void restore_topic_queues(const StateMove& move, StateChanges& changes) {
+  for (const store::TopicPoint* source : move.topics())
+    restore_queues_of_topic(move, *source, changes);
+}
+
+// The logs know the subscriptions by their IDs.
+void recover_queues(const StateMove& move, StateChanges& changes) {
+  changes.add_all(plan_row_changes(move.image.configs, move.catalog.configs(),
+                                   rows_of(RowClass::kQueues), true));
+}
+
 // Only its coordinator can create a queue, because a consumer group may have the name. The configs
 // come first, because they decide how the queue reads.
 void follow_queues(const StateMove& move, StateChanges& changes) {
@@ -87,50 +149,6 @@ void follow_queues(const StateMove& move, StateChanges& changes) {
   }
 }
 
-/// The newest ones, with the source's own subscription as the last unless it goes on.
-std::vector<wire::FormerSubscription> lineage_of(const store::TopicPoint& source,
-                                                 const std::string& queue, Index source_id,
-                                                 const TopicId& topic, Index id) {
-  std::vector<wire::FormerSubscription> all;
-  for (const store::TopicPoint::FormerQueue& one : source.former_queues) {
-    if (one.queue == queue) all.push_back({queue, id, one.topic, one.subscription});
-  }
-  if (topic != source.id) all.push_back({queue, id, source.id, source_id});
-  if (all.size() > kMaxFormerSubscriptions)
-    all.erase(all.begin(), all.end() - kMaxFormerSubscriptions);
-  return all;
-}
-
-}  // namespace
-
-QueuesByTopic queues_by_topic(const DynamicConfigs& configs) {
-  QueuesByTopic queues;
-  for (const auto& [queue, topics] : configs.tables().subscriptions) {
-    for (const auto& [topic, subscription] : topics) queues[topic][queue] = subscription.id;
-  }
-  return queues;
-}
-
-void capture_queues(const StateSource& source, StateImage& image) {
-  for (const auto& row : plan_whole_rows(source.catalog.configs(), rows_of(RowClass::kQueues)))
-    image.configs.apply(row);
-}
-
-void apply_queues(const StateMove& move, StateChanges& changes) {
-  if (move.is_link()) return follow_queues(move, changes);
-  const RowFilter queues = rows_of(RowClass::kQueues);
-  if (move.is_recovery()) {  // the logs know the subscriptions by their IDs
-    changes.add_all(plan_row_changes(move.image.configs, move.catalog.configs(), queues, true));
-  } else if (move.move == Move::kClusterRestore) {
-    const std::map<TopicId, TopicId> ids = move.target_ids();
-    for (wire::ChangeConfigs& row : plan_whole_rows(move.image.configs, queues))
-      changes.commands.emplace_back(with_topic_ids(std::move(row), ids));
-  } else {
-    for (const store::TopicPoint* source : move.topics())
-      restore_queues_of_topic(move, *source, changes);
-  }
-}
-
 void capture_jobs(const StateSource& source, StateImage& image) {
   QueuesByTopic queues = queues_by_topic(source.catalog.configs());
   for (store::TopicPoint& point : image.topics) {
@@ -144,21 +162,15 @@ void capture_jobs(const StateSource& source, StateImage& image) {
   }
 }
 
-void apply_jobs(const StateMove& move, StateChanges& changes) {
+void carry_jobs(const StateMove& move, StateChanges& changes) {
+  add_lineages(move, queues_by_topic(move.image.configs), changes);
+}
+
+void follow_jobs(const StateMove& move, StateChanges& changes) {
   QueuesByTopic queues = queues_by_topic(move.image.configs);
-  for (const store::TopicPoint* source : move.topics()) {
-    const CatalogTopic* target = move.target_of(*source);
-    if (target == nullptr) continue;
-    wire::RestoreState::Topic item{target->id};
-    for (const auto& [queue, source_id] : queues[source->id]) {
-      const auto present = find_subscription(move.catalog, queue, target->id);
-      if (!present || (move.is_link() && !move.link.groups.contains(queue))) continue;
-      for (auto& one : lineage_of(*source, queue, source_id, target->id, present->id)) {
-        if (std::ranges::count(target->former, one) == 0) item.former.push_back(std::move(one));
-      }
-    }
-    if (!item.former.empty()) changes.commands.emplace_back(wire::RestoreState{{std::move(item)}});
-  }
+  for (auto& [topic, readers] : queues)
+    std::erase_if(readers, [&](const auto& one) { return !move.link.groups.contains(one.first); });
+  add_lineages(move, std::move(queues), changes);
 }
 
 }  // namespace strandlog::broker

@@ -15,9 +15,18 @@ void capture_rows(const StateSource& source, RowClass wanted, StateImage& image)
     image.configs.apply(row);
 }
 
-void copy_rows(const StateMove& move, const RowFilter& choose, StateChanges& changes) {
-  changes.add_all(
-      plan_row_changes(move.image.configs, move.catalog.configs(), choose, move.is_recovery()));
+/// Makes the chosen rows equal to the image's.
+void recover_rows(const StateMove& move, const RowFilter& choose, StateChanges& changes) {
+  changes.add_all(plan_row_changes(move.image.configs, move.catalog.configs(), choose, true));
+}
+
+void note_dropped_links(const StateMove& move, const std::set<std::string>& kept,
+                        StateChanges& changes) {
+  for (const auto& [name, link] : move.image.configs.tables().links) {
+    if (link.is_copying() && !kept.contains(name))
+      changes.note(effects::kDropped, "link", name,
+                   "it is dropped, and its topics come back as writable ones");
+  }
 }
 
 }  // namespace
@@ -28,7 +37,7 @@ void capture_producer_ids(const StateSource& source, StateImage& image) {
                          catalog.next_uid().value + kProducerRangeMargin;
 }
 
-void apply_producer_ids(const StateMove& move, StateChanges& changes) {
+void restore_producer_ids(const StateMove& move, StateChanges& changes) {
   if (move.image.producer_range > producer_range_of(move.catalog))
     changes.commands.emplace_back(plan_producer_range(move.image.producer_range));
 }
@@ -37,25 +46,31 @@ void capture_cluster_configs(const StateSource& source, StateImage& image) {
   capture_rows(source, RowClass::kClusterConfigs, image);
 }
 
-void apply_cluster_configs(const StateMove& move, StateChanges& changes) {
-  copy_rows(move, rows_of(RowClass::kClusterConfigs), changes);
+void restore_cluster_configs(const StateMove& move, StateChanges& changes) {
+  changes.add_all(plan_row_changes(move.image.configs, move.catalog.configs(),
+                                   rows_of(RowClass::kClusterConfigs), false));
+}
+
+void recover_cluster_configs(const StateMove& move, StateChanges& changes) {
+  recover_rows(move, rows_of(RowClass::kClusterConfigs), changes);
 }
 
 void capture_broker_configs(const StateSource& source, StateImage& image) {
   capture_rows(source, RowClass::kBrokerConfigs, image);
 }
 
-void apply_broker_configs(const StateMove& move, StateChanges& changes) {
+void drop_broker_configs(const StateMove& move, StateChanges& changes) {
   if (!move.image.is_complete) return;
-  if (!move.is_recovery()) {
-    for (const auto& row : plan_whole_rows(move.image.configs, rows_of(RowClass::kBrokerConfigs)))
-      changes.note(effects::kDropped, "broker", row.entity.name, "its dynamic configs are dropped");
-    return;
-  }
+  for (const auto& row : plan_whole_rows(move.image.configs, rows_of(RowClass::kBrokerConfigs)))
+    changes.note(effects::kDropped, "broker", row.entity.name, "its dynamic configs are dropped");
+}
+
+void recover_broker_configs(const StateMove& move, StateChanges& changes) {
+  if (!move.image.is_complete) return;
   std::set<wire::ConfigEntity> known;
   for (const auto& [id, broker] : move.catalog.brokers())
     known.insert(DynamicConfigs::of_broker(id));
-  copy_rows(
+  recover_rows(
       move, [&](const wire::ConfigEntity& entity) { return known.contains(entity); }, changes);
 }
 
@@ -63,24 +78,29 @@ void capture_links(const StateSource& source, StateImage& image) {
   capture_rows(source, RowClass::kLinks, image);
 }
 
+std::set<std::string> surviving_links(const StateMove& move) {
+  std::set<std::string> names;
+  for (const auto& [name, link] : move.image.configs.tables().links) {
+    const LinkRow* present = find_link(move.catalog, name);
+    if (present != nullptr && present->id == link.id) names.insert(name);
+  }
+  return names;
+}
+
 // A link that the destination does not know has no topics there, so it never arrives. A drill
 // then cannot read from production either.
-void apply_links(const StateMove& move, StateChanges& changes) {
+void drop_links(const StateMove& move, StateChanges& changes) {
+  if (move.image.is_complete) note_dropped_links(move, {}, changes);
+}
+
+void recover_links(const StateMove& move, StateChanges& changes) {
   if (!move.image.is_complete) return;
-  std::set<std::string> shared;
-  for (const auto& [name, link] : move.image.configs.tables().links) {
-    if (move.keeps_link(link)) {
-      shared.insert(name);
-    } else if (link.is_copying()) {
-      changes.note(effects::kDropped, "link", name,
-                   "it is dropped, and its topics come back as writable ones");
-    }
-  }
-  if (!move.is_recovery()) return;
+  const std::set<std::string> shared = surviving_links(move);
+  note_dropped_links(move, shared, changes);
   for (const auto& [name, link] : links_of(move.catalog)) {
     if (!shared.contains(name)) changes.add_all(plan_link_removal(move.catalog, name));
   }
-  copy_rows(
+  recover_rows(
       move,
       [&](const wire::ConfigEntity& entity) {
         return class_of(entity) == RowClass::kLinks && shared.contains(link_of_row(entity));
@@ -94,12 +114,15 @@ void capture_adoptions(const StateSource& source, StateImage& image) {
 
 // A restored cluster takes them over only with its source's archive (adoption.h), so that a drill
 // expires nothing.
-void apply_adoptions(const StateMove& move, StateChanges& changes) {
+void drop_adoptions(const StateMove& move, StateChanges& changes) {
   if (!move.image.is_complete) return;
-  if (move.is_recovery()) return copy_rows(move, rows_of(RowClass::kOtherArchives), changes);
   for (const auto& [id, root] : move.image.configs.tables().other_archives.adopted)
     changes.note(effects::kDropped, "archive", id,
                  "nothing in it expires until this cluster adopts archive " + move.image.archive);
+}
+
+void recover_adoptions(const StateMove& move, StateChanges& changes) {
+  if (move.image.is_complete) recover_rows(move, rows_of(RowClass::kOtherArchives), changes);
 }
 
 }  // namespace strandlog::broker

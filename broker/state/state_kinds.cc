@@ -2,6 +2,8 @@
 
 #include "base/quantity_text.h"
 #include "broker/state/access_state.h"
+#include "broker/state/followed_access.h"
+#include "broker/state/followed_topics.h"
 #include "broker/state/offset_state.h"
 #include "broker/state/queue_state.h"
 #include "broker/state/row_state.h"
@@ -10,107 +12,125 @@
 namespace strandlog::broker {
 namespace {
 
-using RuleAction = MoveRule::Action;
+using KindId = StateKind::Id;
 
-constexpr MoveRule kUnaffected{RuleAction::kStays, "-"};
-// A deleted topic keeps its ID, its replicas and all rows that name it.
-constexpr MoveRule kKeptInPlace{RuleAction::kStays, "Kept"};
-constexpr MoveRule kCopiedWhole{RuleAction::kCopied, "Copied"};
-constexpr MoveRule kOwnOnes{RuleAction::kStays, "New"};
-constexpr MoveRule kNewerOne{RuleAction::kNewer, "Newer"};
-constexpr MoveRule kDroppedAndNamed{RuleAction::kDropped, "Dropped"};
+constexpr MoveRule kUnaffected{nullptr, "-"};
+constexpr MoveRule kOwnOnes{nullptr, "New"};
 
-constexpr MoveRule copied(std::string_view text) { return {RuleAction::kCopied, text}; }
+constexpr MoveRule copied(MoveRule::Apply* apply) { return {apply, "Copied"}; }
+constexpr MoveRule newer(MoveRule::Apply* apply) { return {apply, "Newer"}; }
 
-// The rules are those of a cluster's restore, a topic's restore, an undeletion, a forced
-// recovery and a link.
+// The rules are those of a cluster's restore, a topic's restore, a forced recovery and a link.
 constexpr StateKind kStateKinds[] = {
-    {"Producer IDs",
+    {KindId::kProducerIds,
+     "Producer IDs",
      capture_producer_ids,
-     apply_producer_ids,
-     {copied("New"),
-      kUnaffected,
-      kKeptInPlace,
-      {RuleAction::kStays, "Fenced if transactional"},
-      kOwnOnes}},
-    {"Cluster defaults, group configs, client quotas",
+     {{{restore_producer_ids, "New"}, kUnaffected, {nullptr, "Fenced if transactional"}, kOwnOnes}},
+     "Kept"},
+    // A link's quotas come with its access.
+    {KindId::kClusterConfigs,
+     "Cluster defaults, group configs, client quotas",
      capture_cluster_configs,
-     apply_cluster_configs,
-     {kCopiedWhole,
-      kUnaffected,
-      kUnaffected,
-      kNewerOne,
-      {RuleAction::kStays, "Quotas, on request"}}},
-    {"Configs of single brokers",
+     {{copied(restore_cluster_configs),
+       kUnaffected,
+       newer(recover_cluster_configs),
+       {nullptr, "Quotas, on request"}}},
+     "-"},
+    {KindId::kBrokerConfigs,
+     "Configs of single brokers",
      capture_broker_configs,
-     apply_broker_configs,
-     {kDroppedAndNamed, kUnaffected, kUnaffected, kNewerOne, kUnaffected}},
-    {"Users, ACLs, user quotas",
+     {{{drop_broker_configs, "Dropped"}, kUnaffected, newer(recover_broker_configs), kUnaffected}},
+     "-"},
+    {KindId::kAccess,
+     "Users, ACLs, user quotas",
      capture_access,
-     apply_access,
-     {copied("Copied, with security on"), kUnaffected, kUnaffected, kNewerOne,
-      copied("On request")}},
-    {"Topic configs",
+     {{{restore_access, "Copied, with security on"},
+       kUnaffected,
+       newer(recover_access),
+       {follow_access, "On request"}}},
+     "-"},
+    {KindId::kTopics,
+     "Topic configs",
      capture_topics,
-     apply_topics,
-     {kCopiedWhole, kCopiedWhole, kKeptInPlace, kNewerOne, kCopiedWhole}},
-    {"Replication factor",
+     {{copied(restore_all_topics), copied(restore_one_topic), newer(recover_topics),
+       copied(follow_topic_configs)}},
+     "Kept"},
+    {KindId::kReplicas,
+     "Replication factor",
      capture_replicas,
-     apply_replicas,
-     {kCopiedWhole,
-      kCopiedWhole,
-      kKeptInPlace,
-      {RuleAction::kNewer, "Newer, if higher"},
-      kOwnOnes}},
-    {"Leader epochs",
+     {{copied(restore_replicas),
+       copied(restore_replicas),
+       {raise_replicas, "Newer, if higher"},
+       kOwnOnes}},
+     "Kept"},
+    {KindId::kLeaderEpochs,
+     "Leader epochs",
      capture_leader_epochs,
-     apply_leader_epochs,
-     {copied("Raised"),
-      copied("Raised"),
-      {RuleAction::kStays, "Raised"},
-      {RuleAction::kNewer, "Raised"},
-      kOwnOnes}},
-    {"Log starts",
+     {{{restore_leader_epochs, "Raised"},
+       {restore_leader_epochs, "Raised"},
+       {recover_leader_epochs, "Raised"},
+       kOwnOnes}},
+     "Raised"},
+    {KindId::kLogStarts,
+     "Log starts",
      capture_offset_ranges,
-     apply_offset_ranges,
-     {kCopiedWhole, kCopiedWhole, kKeptInPlace, kNewerOne, kCopiedWhole}},
-    {"Queues",
+     {{copied(restore_offset_ranges), copied(restore_offset_ranges), newer(recover_offset_ranges),
+       copied(follow_log_starts)}},
+     "Kept"},
+    {KindId::kQueues,
+     "Queues",
      capture_queues,
-     apply_queues,
-     {kCopiedWhole, copied("Copied, under the same name"), kKeptInPlace, kNewerOne, kCopiedWhole}},
-    {"Finished, dead and scheduled jobs",
+     {{copied(restore_all_queues),
+       {restore_topic_queues, "Copied, under the same name"},
+       newer(recover_queues),
+       copied(follow_queues)}},
+     "Kept"},
+    {KindId::kJobs,
+     "Finished, dead and scheduled jobs",
      capture_jobs,
-     apply_jobs,
-     {kCopiedWhole, copied("Copied, with their queue"), kKeptInPlace, kNewerOne,
-      copied("Copied from Strandlog")}},
-    {"Group offsets",
+     {{copied(carry_jobs),
+       {carry_jobs, "Copied, with their queue"},
+       newer(carry_jobs),
+       {follow_jobs, "Copied from Strandlog"}}},
+     "Kept"},
+    // Each partition of __groups is recovered by itself (recovered_offsets()), and a link needs the
+    // offsets that the coordinators have (broker/link/group_sync.h).
+    {KindId::kOffsets,
+     "Group offsets",
      nullptr,
-     apply_offsets,
-     {kCopiedWhole, copied("Copied, under the same name"), kKeptInPlace, kNewerOne, kCopiedWhole}},
-    {"Links",
+     {{copied(restore_offsets),
+       {restore_topic_offsets, "Copied, under the same name"},
+       newer(nullptr),
+       copied(nullptr)}},
+     "Kept"},
+    {KindId::kLinks,
+     "Links",
      capture_links,
-     apply_links,
-     {kDroppedAndNamed,
-      kUnaffected,
-      kKeptInPlace,
-      {RuleAction::kNewer, "Newer, if known"},
-      kUnaffected}},
-    {"Adoptions",
+     {{{drop_links, "Dropped"}, kUnaffected, {recover_links, "Newer, if known"}, kUnaffected}},
+     "Kept"},
+    {KindId::kAdoptions,
+     "Adoptions",
      capture_adoptions,
-     apply_adoptions,
-     {MoveRule{RuleAction::kDropped, "With `backup adopt`"}, kUnaffected, kUnaffected, kNewerOne,
-      kUnaffected}},
+     {{{drop_adoptions, "With `backup adopt`"},
+       kUnaffected,
+       newer(recover_adoptions),
+       kUnaffected}},
+     "-"},
 };
 
 }  // namespace
 
 std::span<const StateKind> state_kinds() { return kStateKinds; }
 
+const StateKind& state_kind(StateKind::Id id) {
+  const auto* kind = std::ranges::find(kStateKinds, id, &StateKind::id);
+  CHECK(kind != std::end(kStateKinds));
+  return *kind;
+}
+
 StateChanges StateKind::changes_for(const StateMove& move) const {
   StateChanges changes;
-  const RuleAction action = rule_for(move.move).action;
-  if (action != RuleAction::kStays) apply(move, changes);
-  CHECK(action != RuleAction::kDropped || changes.commands.empty());
+  if (MoveRule::Apply* apply = rules.at(static_cast<size_t>(move.move)).apply) apply(move, changes);
   return changes;
 }
 
@@ -147,12 +167,12 @@ void limit_effects(std::vector<wire::PlanEffect>& all) {
 
 std::string state_table() {
   std::string table =
-      "| State | Cluster restore | Topic restore | Undeletion | Forced recovery | Link |\n"
+      "| State | Cluster restore | Topic restore | Forced recovery | Link | Undeletion |\n"
       "|---|---|---|---|---|---|\n";
   for (const StateKind& kind : state_kinds()) {
     table.append("| ").append(kind.name);
     for (const MoveRule& rule : kind.rules) table.append(" | ").append(rule.text);
-    table += " |\n";
+    table.append(" | ").append(kind.undeletion).append(" |\n");
   }
   return table;
 }

@@ -8,36 +8,48 @@
 
 namespace strandlog::broker {
 
+/// One cell of the table.
 struct MoveRule {
-  enum class Action {
-    kStays,    ///< the destination keeps what it has, so `apply` does not run
-    kCopied,   ///< the destination gets the image's
-    kNewer,    ///< a lost log gets the image's if that is newer than what has survived
-    kDropped,  ///< `apply` only names it in the plan
-  };
+  /// Repeatable. Its commands need those of the earlier kinds to have been applied.
+  using Apply = void(const StateMove&, StateChanges&);
   /// It has no default, so a kind of state without a rule for every move does not compile.
-  constexpr MoveRule(Action what, std::string_view words) : action(what), text(words) {}
+  constexpr MoveRule(Apply* function, std::string_view words) : apply(function), text(words) {}
 
-  Action action;
+  Apply* apply;           ///< null: the move takes nothing of this kind from an image
   std::string_view text;  ///< for the table in docs/GUARANTEES.md
 };
 
 struct StateKind {
+  enum class Id {
+    kProducerIds,
+    kClusterConfigs,
+    kBrokerConfigs,
+    kAccess,
+    kTopics,
+    kReplicas,
+    kLeaderEpochs,
+    kLogStarts,
+    kQueues,
+    kJobs,
+    kOffsets,
+    kLinks,
+    kAdoptions
+  };
   using Capture = void(const StateSource&, StateImage&);
-  /// Repeatable. Its commands need those of the earlier kinds to have been applied.
-  using Apply = void(const StateMove&, StateChanges&);
 
+  Id id;
   std::string_view name;
   Capture* capture;  ///< null: the state is not in the catalog
-  Apply& apply;
   std::array<MoveRule, static_cast<size_t>(Move::kCount)> rules;
+  /// It needs no image, because a deleted topic keeps its ID, its replicas and its rows.
+  std::string_view undeletion;
 
-  const MoveRule& rule_for(Move move) const { return rules.at(static_cast<size_t>(move)); }
   StateChanges changes_for(const StateMove& move) const;
 };
 
 /// In the order in which a move applies them.
 std::span<const StateKind> state_kinds();
+const StateKind& state_kind(StateKind::Id id);
 
 StateImage capture_state(const StateSource& source);
 /// What the plan of the move says about all kinds.

@@ -6,7 +6,7 @@
 
 namespace strandlog::broker {
 
-enum class Move { kClusterRestore, kTopicRestore, kUndelete, kForcedRecovery, kLink, kCount };
+enum class Move { kClusterRestore, kTopicRestore, kForcedRecovery, kLink, kCount };
 
 /// The values of wire::PlanEffect::effect. strandlog/backup.h explains them.
 namespace effects {
@@ -66,14 +66,10 @@ struct StateMove {
   RestoreRow restore = {};  ///< the scope of a restore
   LinkScope link = {};
 
-  bool is_recovery() const { return move == Move::kForcedRecovery; }
-  bool is_link() const { return move == Move::kLink; }
-  /// Whether the destination still has this link of the image afterwards.
-  bool keeps_link(const LinkRow& row) const;
   /// The image's topics that the move is about.
   std::vector<const store::TopicPoint*> topics() const;
   const std::string& name_for(const store::TopicPoint& source) const {
-    return move == Move::kTopicRestore ? restore.new_name : source.name;
+    return restore.topic.empty() ? source.name : restore.new_name;
   }
   /// The topic that takes the source's state; null if it does not exist. Deleting a topic takes it
   /// out of a restore.

@@ -7,7 +7,6 @@
 #include "broker/catalog/leader_epochs.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/catalog/row_classes.h"
-#include "broker/state/followed_topics.h"
 
 namespace strandlog::broker {
 namespace {
@@ -28,12 +27,10 @@ SettingMap deleting_configs(const CatalogTopic& topic, const Catalog& catalog,
   return configs;
 }
 
-/// The inherited values that the destination's defaults would replace. A cluster's restore brings
-/// the dynamic defaults along, so a plan must count on them before they are there.
-SettingMap values_to_pin(const StateMove& move, const store::TopicPoint& source) {
-  CatalogTopic restored{{}, move.name_for(source), source.settings, {}};
-  if (move.move == Move::kClusterRestore)
-    restored.settings = move.image.configs.with_defaults(source.settings, BrokerId{});
+/// The inherited values that the destination's defaults would replace, beside `settings`.
+SettingMap values_to_pin(const StateMove& move, const store::TopicPoint& source,
+                         SettingMap settings) {
+  const CatalogTopic restored{{}, move.name_for(source), std::move(settings), {}};
   SettingMap present = deleting_configs(restored, move.catalog, move.config);
   SettingMap pinned = source.retention;
   std::erase_if(pinned, [&](const auto& one) { return present[one.first] == one.second; });
@@ -54,8 +51,9 @@ uint32_t replicas_that_fit(const StateMove& move, const store::TopicPoint& sourc
   return std::min(source.replication, static_cast<uint32_t>(brokers));
 }
 
-void restore_topic(const StateMove& move, const store::TopicPoint& source, StateChanges& changes) {
-  SettingMap settings = values_to_pin(move, source);
+/// `settings` are those from values_to_pin().
+void restore_topic(const StateMove& move, const store::TopicPoint& source, SettingMap settings,
+                   StateChanges& changes) {
   if (!settings.empty())
     changes.note(effects::kChanged, "topic", move.name_for(source),
                  "this cluster has other defaults, so the topic gets " + list_of(settings));
@@ -160,6 +158,12 @@ void add_topic_state(wire::RestoreState::Topic item, StateChanges& changes) {
   }
 }
 
+void raise_epoch_base(const StateMove& move, const CatalogTopic& target, uint64_t base,
+                      StateChanges& changes) {
+  if (base > LeaderEpochs(move.catalog, target.id).base())
+    add_topic_state({.topic = target.id, .epoch_base = base}, changes);
+}
+
 void recover_log_starts(const StateMove& move, const store::TopicPoint& source,
                         StateChanges& changes) {
   wire::SetLogStartRequest starts;
@@ -198,17 +202,26 @@ void capture_topics(const StateSource& source, StateImage& image) {
   }
 }
 
-void apply_topics(const StateMove& move, StateChanges& changes) {
-  if (move.is_link()) return follow_topic_configs(move, changes);
-  if (move.is_recovery()) {
-    for (const store::TopicPoint* source : move.topics()) recover_topic(move, *source, changes);
-    return note_topics_that_return(move, changes);
-  }
+void restore_all_topics(const StateMove& move, StateChanges& changes) {
   for (const store::TopicPoint& topic : move.image.topics) {
-    if (move.move == Move::kClusterRestore && topic.state == PointState::kOptedOut)
+    if (topic.state == PointState::kOptedOut)
       changes.note(effects::kOmitted, "topic", topic.name, "it had archive.enable=false");
   }
-  for (const store::TopicPoint* source : move.topics()) restore_topic(move, *source, changes);
+  for (const store::TopicPoint* source : move.topics()) {
+    // The dynamic defaults come along, so a plan must count on them before they are there.
+    const SettingMap settings = move.image.configs.with_defaults(source->settings, BrokerId{});
+    restore_topic(move, *source, values_to_pin(move, *source, settings), changes);
+  }
+}
+
+void restore_one_topic(const StateMove& move, StateChanges& changes) {
+  for (const store::TopicPoint* source : move.topics())
+    restore_topic(move, *source, values_to_pin(move, *source, source->settings), changes);
+}
+
+void recover_topics(const StateMove& move, StateChanges& changes) {
+  for (const store::TopicPoint* source : move.topics()) recover_topic(move, *source, changes);
+  note_topics_that_return(move, changes);
 }
 
 void capture_replicas(const StateSource& source, StateImage& image) {
@@ -218,14 +231,20 @@ void capture_replicas(const StateSource& source, StateImage& image) {
   }
 }
 
-void apply_replicas(const StateMove& move, StateChanges& changes) {
+void restore_replicas(const StateMove& move, StateChanges& changes) {
   for (const store::TopicPoint* source : move.topics()) {
     const uint32_t fit = replicas_that_fit(move, *source);
-    if (fit < source->replication && !move.is_recovery())
+    if (fit < source->replication)
       changes.note(effects::kChanged, "topic", move.name_for(*source),
                    "it has " + counted(fit, "replica") + " instead of " +
                        std::to_string(source->replication) +
                        ", until the cluster has enough brokers");
+  }
+  raise_replicas(move, changes);
+}
+
+void raise_replicas(const StateMove& move, StateChanges& changes) {
+  for (const store::TopicPoint* source : move.topics()) {
     const CatalogTopic* target = move.target_of(*source);
     if (target != nullptr &&
         source->replication > std::max(target->partitions.front().copies, target->wanted_replicas))
@@ -240,22 +259,24 @@ void capture_leader_epochs(const StateSource& source, StateImage& image) {
 
 // Clients keep the highest epoch of a name. The clock alone does not pass it, because each forced
 // recovery of the source has added a million terms.
-void apply_leader_epochs(const StateMove& move, StateChanges& changes) {
+void restore_leader_epochs(const StateMove& move, StateChanges& changes) {
   for (const store::TopicPoint* source : move.topics()) {
     const CatalogTopic* target = move.target_of(*source);
     if (target == nullptr) continue;
-    uint64_t base = source->epoch_base;
-    if (!move.is_recovery()) {
-      Term highest;
-      for (const store::PartitionPoint& partition : source->partitions)
-        highest = std::max(highest, partition.commit.term);
-      // For an earlier format, the clock's base of the new topic stands in for the source's.
-      if (!move.image.is_complete && highest.value > kUnheardTerms)
-        base = epoch_base_at(target->created_ms);
-      base += highest.value + kUnheardTerms;
-    }
-    if (base > LeaderEpochs(move.catalog, target->id).base())
-      add_topic_state({.topic = target->id, .epoch_base = base}, changes);
+    Term highest;
+    for (const store::PartitionPoint& partition : source->partitions)
+      highest = std::max(highest, partition.commit.term);
+    // For an earlier format, the clock's base of the new topic stands in for the source's.
+    const bool is_unknown = !move.image.is_complete && highest.value > kUnheardTerms;
+    const uint64_t base = is_unknown ? epoch_base_at(target->created_ms) : source->epoch_base;
+    raise_epoch_base(move, *target, base + highest.value + kUnheardTerms, changes);
+  }
+}
+
+void recover_leader_epochs(const StateMove& move, StateChanges& changes) {
+  for (const store::TopicPoint* source : move.topics()) {
+    if (const CatalogTopic* target = move.target_of(*source))
+      raise_epoch_base(move, *target, source->epoch_base, changes);
   }
 }
 
@@ -270,20 +291,19 @@ void capture_offset_ranges(const StateSource& source, StateImage& image) {
     image.configs.apply(row);
 }
 
-// A restore sets the log starts and pauses expiry once its records are there.
-void apply_offset_ranges(const StateMove& move, StateChanges& changes) {
-  if (move.is_link()) return follow_log_starts(move, changes);
-  if (move.is_recovery()) {
-    changes.add_all(plan_row_changes(move.image.configs, move.catalog.configs(),
-                                     rows_of(RowClass::kRestoredTopics), false));
-    for (const store::TopicPoint* source : move.topics()) {
-      recover_log_starts(move, *source, changes);
-      // The copied rows may have replaced it.
-      if (move.target_of(*source) != nullptr && partitions_only_in(move, *source) > 0)
-        add_offset_jump(move, *source, changes);
-    }
-    return;
+void recover_offset_ranges(const StateMove& move, StateChanges& changes) {
+  changes.add_all(plan_row_changes(move.image.configs, move.catalog.configs(),
+                                   rows_of(RowClass::kRestoredTopics), false));
+  for (const store::TopicPoint* source : move.topics()) {
+    recover_log_starts(move, *source, changes);
+    // The copied rows may have replaced it.
+    if (move.target_of(*source) != nullptr && partitions_only_in(move, *source) > 0)
+      add_offset_jump(move, *source, changes);
   }
+}
+
+// A restore sets the log starts and pauses expiry once its records are there.
+void restore_offset_ranges(const StateMove& move, StateChanges& changes) {
   for (const store::TopicPoint* source : move.topics()) {
     const CatalogTopic* target = move.target_of(*source);
     if (target == nullptr) continue;

@@ -7,17 +7,22 @@ namespace strandlog::broker {
 
 /// The other kinds of state fill in the topics that this lists.
 void capture_topics(const StateSource& source, StateImage& image);
-void apply_topics(const StateMove& move, StateChanges& changes);
+void restore_all_topics(const StateMove& move, StateChanges& changes);
+void restore_one_topic(const StateMove& move, StateChanges& changes);
+void recover_topics(const StateMove& move, StateChanges& changes);
 
 void capture_replicas(const StateSource& source, StateImage& image);
-void apply_replicas(const StateMove& move, StateChanges& changes);
+void restore_replicas(const StateMove& move, StateChanges& changes);
+void raise_replicas(const StateMove& move, StateChanges& changes);
 
 void capture_leader_epochs(const StateSource& source, StateImage& image);
-void apply_leader_epochs(const StateMove& move, StateChanges& changes);
+void restore_leader_epochs(const StateMove& move, StateChanges& changes);
+void recover_leader_epochs(const StateMove& move, StateChanges& changes);
 
 /// The leaders add the log starts.
 void capture_offset_ranges(const StateSource& source, StateImage& image);
-void apply_offset_ranges(const StateMove& move, StateChanges& changes);
+void restore_offset_ranges(const StateMove& move, StateChanges& changes);
+void recover_offset_ranges(const StateMove& move, StateChanges& changes);
 
 /// Above all offsets that the source or an earlier restore can have used since the restore point,
 /// at a million records per second and partition.

@@ -55,7 +55,7 @@ class LinkedAccess {
     const StateImage image = capture_state({catalog_, config});
     catalog_ = LinkedAccess().catalog_;
     StateChanges changes;
-    apply_access({Move::kClusterRestore, image, catalog_, config}, changes);
+    restore_access({Move::kClusterRestore, image, catalog_, config}, changes);
     run(changes);
   }
 
