@@ -119,7 +119,8 @@ def check_library(path):
     same(re.findall(r"SONAME.*\[(.*)\]", run("readelf", "-d", path)),
          [os.path.basename(path).rpartition(".")[0]])
     shown = [line.split(" ", 2)[2] for line in run("nm", "-DC", "--defined-only", path).splitlines()]
-    public = r"strandlog::client::((Client|Producer|(Queue)?Consumer|Admin)::[^:(]+|code_name|murmur2|set)[\[(]"
+    classes = "Client|Producer|(Queue)?Consumer|Admin|Replay"
+    public = rf"strandlog::client::(({classes})::[^:(]+|code_name|murmur2|set)[\[(]"
     ours = [name for name in shown if "strandlog::" in name or "std::" not in name]
     same([name for name in ours if not re.match(public, name)], [])
     c.require(len(ours) > 50, ours)

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "strandlog/result.h"  // its check of the C++ standard must come first
+
 namespace strandlog::client {
 
 struct Bound {
