@@ -117,7 +117,7 @@ def test_offsets_are_kept_and_put_back():
     run("offsets", "set", "kept", t, "--to", "start", "--yes")
     same(len(run("consume", t, "-g", "kept", "-n", "2").lines()), 2)
     same(len(run("consume", f"^{t}$", "-g", "matching", "-n", "3").lines()), 3)
-    holds("Unmatched", run("consume", "^(", "-g", "matching", code=2).err)
+    holds("missing )", run("consume", "^(", "-g", "matching", code=2).err)
     holds("nothing changed", run("offsets", "import", "kept", stdin=saved, code=2).err)
     run("offsets", "import", "kept", "--yes", stdin=saved)
     same(run("offsets", "export", "kept").out, saved)

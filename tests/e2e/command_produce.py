@@ -37,7 +37,7 @@ def test_keys_and_headers():
 
 def test_separator_splits_key_and_value():
     t = topic()
-    produce(t, b"k1:v1\nno separator\n:empty key\nk:a:b\nk2:\n", "-K", ":")
+    produce(t, b"k1:v1\nno separator\n:empty key\nk:a:b\nk2:\n", "-K", ":", "--allow-keyless")
     same([(r["key"], r["value"]) for r in records(t)],
          [("k1", "v1"), (None, "no separator"), ("", "empty key"), ("k", "a:b"), ("k2", "")])
     u = topic()
@@ -70,7 +70,8 @@ def test_jsonl_round_trip():
     first, second = ([json.loads(line) for line in text.splitlines()] for text in (there, back))
     order = lambda r: (r["partition"], r["offset"])
     for a, b in zip(sorted(first, key=order), sorted(second, key=order)):
-        same({**b, "topic": t}, a, "through the cluster and back twice")
+        c.require(b["append_time"] >= a["append_time"], "a copy has its own append time")
+        same({**b, "topic": t, "append_time": a["append_time"]}, a, "through the cluster and back twice")
     got = sorted(first, key=order)
     same(got[0]["value"], lines[1]["value"])
     same((got[1]["key"], got[1]["value"]), (None, None))

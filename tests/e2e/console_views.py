@@ -59,7 +59,7 @@ def test_an_avro_record_is_found_by_a_field():
         same((page.run(markup), page.driver.title), (0, "Strandlog"))
         page.fill(to_time="2020-01-01T00:00")
         page.press("Search")
-        page.shows("0 found. Searched 0")
+        page.shows("0 found. Searched 3,003")  # timestamps can be out of order
         page.require_no_complaints()
 
 

@@ -21,8 +21,14 @@ COORDINATOR_LOAD_IN_PROGRESS, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, PRODUCE
 CONCURRENT_TRANSACTIONS = 51
 
 
-def read(k, *options, topic="t"):
-    return k.on_cluster("cat", topic, *options).stdout.decode().split()
+def read(k, *options, topic="t", code=0):
+    return k.on_cluster("cat", topic, *options, code=code).stdout.decode().split()
+
+
+def read_before_open_transaction(k):
+    done = k.on_cluster("cat", "t", "--wait-timeout", "1s", code=None)
+    c.require(done.returncode == (7 if b"an open transaction" in done.stderr else 0), done)
+    return done.stdout.decode().split()
 
 
 def expect_records(k, *values):
@@ -45,7 +51,7 @@ def test_a_stuck_transaction_is_found_and_ended():
         web.produce(k, "t", b"plain\n")
         k.dev("kill", 1)
         k.dev("start", 1)
-        c.require(read(k) == [], "a reader passed an open transaction")
+        c.require(read(k, "--wait-timeout", "3s", code=7) == [], "a reader passed an open transaction")
         c.require(read(k, "--read-uncommitted") == ["stuck", "plain"], "--read-uncommitted differs")
         for where in (["--open"], ["--topic", "t"]):
             listed = k.json("txn", "list", *where)
@@ -115,7 +121,8 @@ def test_offsets_after_an_open_transaction_exist():
         for position, offset in (("2", 2), ("end", 3)):
             k.on_cluster("offsets", "set", "g", "t", "--to", position, "--yes")
             c.require(offsets_of(k, "g") == [offset], f"--to {position}: {offsets_of(k, 'g')}")
-        early = k.on_cluster("consume", "t", "--from", "2", "--to", "end").stdout
+        early = k.on_cluster("consume", "t", "--from", "2", "--to", "end", "--wait-timeout", "3s",
+                             code=7).stdout
         c.require(early == b"", "a reader passed an open transaction")
 
 
@@ -386,16 +393,17 @@ def test_a_killed_replay_repeats_nothing():
 
         def stops_in_a_transaction(process):
             process.send_signal(signal.SIGSTOP)
-            if read(k, "--read-uncommitted")[-1] != read(k)[-1]:
+            if read(k, "--read-uncommitted")[-1] != read_before_open_transaction(k)[-1]:
                 return True
             process.send_signal(signal.SIGCONT)
             return False
 
         replay = ("replay", "source", "--into", "t", "--name", "copy", "--exactly-once")
         for _ in range(2):
-            before = len(read(k))
+            before = len(read_before_open_transaction(k))
             process = k.launch("-s", k.servers, *replay, "--speed", "1x", stderr=subprocess.DEVNULL)
-            c.wait_for("the replay has committed records", lambda before=before: len(read(k)) > before)
+            c.wait_for("the replay has committed records",
+                       lambda before=before: len(read_before_open_transaction(k)) > before)
             c.wait_for("it has written others", lambda process=process: stops_in_a_transaction(process))
             process.kill()
             process.wait()
