@@ -93,7 +93,7 @@ def width(path, _):
 if __name__ == "__main__":
     PARTS = {"speed": speed, "memory": memory, "width": width}
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("part", choices=PARTS)
+    parser.add_argument("--replay", dest="part", required=True, choices=PARTS)
     parser.add_argument("--turns", type=int, default=3)
     arguments = parser.parse_args()
     with tempfile.NamedTemporaryFile(dir="/var/tmp") as scratch:
