@@ -25,6 +25,8 @@ constexpr uint32_t kLevelRewrittenSegments = 24;
 constexpr uint32_t kLevelSalvage = 24;
 /// A trim stores the latest times among the deleted records.
 constexpr uint32_t kLevelDeletedTimes = 24;
+/// Links have a catalog command and typed rows, and copy transactions whole.
+constexpr uint32_t kLevelTypedLinks = 24;
 constexpr uint32_t kSupportedFeatureLevel = 24;
 
 /// Ends each refusal of a cluster, peer or cap below kFloorFeatureLevel.

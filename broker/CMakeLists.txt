@@ -62,6 +62,7 @@ strandlog_library(broker
     catalog/catalog_moves.cc
     catalog/catalog_deletion.cc
     catalog/catalog_lifetimes.cc
+    catalog/catalog_links.cc
     catalog/catalog_recovery.cc
     catalog/catalog_repairs.cc
     catalog/catalog_tables.cc
@@ -70,6 +71,9 @@ strandlog_library(broker
     catalog/feature_level.cc
     catalog/leader_epochs.cc
     catalog/link_rows.cc
+    catalog/link_tables.cc
+    catalog/old_link_changes.cc
+    catalog/old_link_rows.cc
     catalog/queue_registry.cc
     catalog/row_classes.cc
     catalog/state_tables.cc
@@ -164,6 +168,7 @@ strandlog_library(broker
     kafka/access_screen.cc
     kafka/admin/acls_api.cc
     kafka/admin/configs_api.cc
+    kafka/admin/link_cut.cc
     kafka/admin/link_state_api.cc
     kafka/admin/quorum_api.cc
     kafka/admin/quotas_api.cc
@@ -197,6 +202,7 @@ strandlog_library(broker
     kafka/transactions_api.cc
     link/access_sync.cc
     link/copied_entries.cc
+    link/copied_transactions.cc
     link/empty_topics.cc
     link/end_comparison.cc
     link/fetched_batch.cc
@@ -214,7 +220,9 @@ strandlog_library(broker
     link/link_verifier.cc
     link/local_groups.cc
     link/log_comparison.cc
+    link/log_starts.cc
     link/partition_copy.cc
+    link/progress_sync.cc
     link/promotion.cc
     link/queue_sync.cc
     link/reversal.cc
@@ -222,6 +230,7 @@ strandlog_library(broker
     link/source_changes.cc
     link/source_client.cc
     link/source_groups.cc
+    link/source_moment.cc
     link/source_state.cc
     link/source_topics.cc
     link/source_watch.cc
@@ -314,10 +323,10 @@ strandlog_library(broker
     space/space_account.cc
     state/access_state.cc
     state/claim_plan.cc
-    state/earlier_copies.cc
     state/followed_access.cc
     state/followed_topics.cc
     state/link_image.cc
+    state/moved_access.cc
     state/offset_state.cc
     state/queue_state.cc
     state/recovery_plan.cc

@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "wire/common_messages.h"
 #include "wire/detail/large_variant.h"
+#include "wire/link/state.h"
 #include "wire/security/messages.h"
 #include "wire/snapshot_part.h"
 
@@ -41,7 +42,7 @@ struct CreateTopic {
   };
   std::vector<Partition> partitions;
   int64_t created_ms = 0;
-  uint64_t epoch_base = 0;  ///< from feature level 18; see broker/catalog/leader_epochs.h
+  uint64_t epoch_base = 0;       ///< from feature level 18; see broker/catalog/leader_epochs.h
   uint32_t wanted_replicas = 0;  ///< from feature level 20, if the cluster is too small for them
   bool operator==(const CreateTopic&) const = default;
 };
@@ -231,7 +232,7 @@ using CommandVariant =
                  CancelMove, WriteOff, SnapshotPart, SetFeatureLevel, SetLogStart, Reassign,
                  PauseBalancing, ChangeAccess, ChangeConfigs, ChangeDeletion, RestoreState,
                  PauseRepairs, GrowPartitions, BarReplica, InviteBroker, SetBrokerCount,
-                 ReportLifetimes>;
+                 ReportLifetimes, ChangeLink>;
 using Command = LargeVariant<CommandVariant>;
 
 /// The topic that the command takes away from clients; null for other commands.
@@ -329,8 +330,9 @@ struct ConfigRow {
   bool operator==(const ConfigRow&) const = default;
 };
 
-using RowVariant = std::variant<TableHead, BrokerRow, TopicRow, PartitionRow, TombstoneRow,
-                                security::User, security::Acl, security::Quota, ConfigRow>;
+using RowVariant =
+    std::variant<TableHead, BrokerRow, TopicRow, PartitionRow, TombstoneRow, security::User,
+                 security::Acl, security::Quota, ConfigRow, StoredLink, SourceClaims>;
 using Row = LargeVariant<RowVariant>;
 
 }  // namespace catalog

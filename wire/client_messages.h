@@ -117,6 +117,8 @@ struct FetchRequest {
   /// Not on the wire, for Kafka's Fetch. A read that finds no record continues behind that hole. If
   /// the log ends there, the fetch waits as it does at the end.
   bool passes_holes = false;
+  /// Not on the wire, for links. The response has `aborted` also without `reads_committed`.
+  bool lists_aborted = false;
   bool operator==(const FetchRequest&) const = default;
 };
 
@@ -359,7 +361,7 @@ using RequestVariant =
                  UndeleteTopicRequest, CountRecordsRequest, QueueFetchRequest, QueueOffsetsRequest,
                  QueueHeartbeatRequest, AlterQueueRequest, DescribeQueuesRequest, BackupRequest,
                  BackupStepRequest, LinkRequest, LinkStepRequest, RestoreState, RepairRequest,
-                 DescribeSettingsRequest, ListConnectionsRequest, AcceptTimeRequest>;
+                 DescribeSettingsRequest, ListConnectionsRequest, AcceptTimeRequest, ChangeLink>;
 using RequestBody = LargeVariant<RequestVariant>;
 
 struct Request {

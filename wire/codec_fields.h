@@ -4,6 +4,7 @@
 #include <capnp/message.h>
 
 #include <optional>
+#include <set>
 #include <string>
 #include <type_traits>
 
@@ -153,6 +154,12 @@ void read_list(List list, std::vector<T>& items, Reading& reading) {
   if (!reading.admit(list.size())) return;
   items.resize(list.size());
   for (unsigned i = 0; i < list.size(); ++i) read_value(list[i], items[i], reading);
+}
+template <class List, class T>
+void read_list(List list, std::set<T>& items, Reading& reading) {
+  std::vector<T> all;
+  read_list(list, all, reading);
+  items = {all.begin(), all.end()};
 }
 template <class List, class T>
 void read_list(List list, std::map<std::string, T>& items, Reading& reading) {

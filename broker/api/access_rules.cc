@@ -214,6 +214,9 @@ class AccessRules {
   }
 
   // ---- links. Even a plan uses the source's credentials.
+  Result<void> check(const wire::ChangeLink&) {
+    return Error{Code::kDenied, "only the controller can change a link's state"};
+  }
   Result<void> check(const wire::LinkRequest& request) {
     const bool only_reads = request.action == wire::LinkRequest::Action::kDescribe;
     return on_cluster(only_reads ? Operation::kDescribe : Operation::kAlter);

@@ -55,8 +55,10 @@ std::string add_page(const Catalog& catalog, const wire::MetadataRequest& reques
 std::vector<wire::TransactionRange> oldest_open_transactions(const store::ReplicaState& log) {
   constexpr size_t kMaxShown = 16;
   std::vector<wire::TransactionRange> open;
-  for (const auto& [producer, one] : log.producers.transactions().open())
-    open.push_back({producer, one.epoch, one.first_offset, {}});
+  for (const auto& [producer, one] : log.producers.transactions().open()) {
+    // No coordinator has those of a link, which ends them itself.
+    if (!Marker::is_copied(producer)) open.push_back({producer, one.epoch, one.first_offset, {}});
+  }
   std::ranges::sort(open, {}, &wire::TransactionRange::first);
   open.resize(std::min(open.size(), kMaxShown));
   return open;

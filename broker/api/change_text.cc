@@ -1,6 +1,7 @@
 #include "broker/api/change_text.h"
 
 #include <array>
+#include <format>
 
 #include "broker/api/request_traits.h"
 #include "broker/common/dynamic_config_table.h"
@@ -146,12 +147,13 @@ struct ChangeTexts {
                                   : "restore topic " + request.topic + " as " + request.new_name};
   }
   Texts operator()(const wire::LinkRequest& request) const {
-    constexpr std::array kVerbs = {"", "create", "reverse", "", "promote", "fail over", "delete"};
+    constexpr std::array kVerbs = {"",        "create",    "reverse", "",
+                                   "promote", "fail over", "delete",  "fail over"};
     const std::string verb = kVerbs.at(static_cast<size_t>(request.action));
     if (verb.empty() || request.dry_run) return {};
     Texts texts;
     for (const std::string& topic : request.promoted_topics)
-      texts.push_back("promote topic " + topic + " of link " + request.name);
+      texts.push_back(std::format("{} topic {} of link {}", verb, topic, request.name));
     for (const std::string& group : request.promoted_groups)
       texts.push_back("promote group " + group + " of link " + request.name);
     return texts.empty() ? Texts{verb + " link " + request.name} : texts;

@@ -4,6 +4,8 @@
 #include <set>
 
 #include "broker/api/topic_configs.h"
+#include "broker/catalog/backup_rows.h"
+#include "broker/catalog/link_rows.h"
 #include "broker/common/tier_settings.h"
 #include "broker/common/topic_config_table.h"
 #include "broker/controller/catalog_requests.h"
@@ -134,6 +136,12 @@ class SettingsView {
                                              : std::min<size_t>(catalog_.brokers().size(), 3);
     item.settings = listed(asked, topic_configs(config_, before, own, replicas),
                            topic_configs(config_, after, new_own, replicas));
+    const std::string inherited = topic != nullptr ? inherited_configs(catalog_, topic->id) : "";
+    for (auto& one : item.settings) {
+      if (!own.contains(one.name) || !lists_inherited(inherited, one.name, one.value)) continue;
+      one.origin = "link";
+      if (!asked.set.contains(one.name) && new_own.contains(one.name)) one.new_origin = "link";
+    }
     return {};
   }
 

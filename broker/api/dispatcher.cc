@@ -11,6 +11,7 @@
 #include "broker/api/partition_services.h"
 #include "broker/api/request_traits.h"
 #include "broker/catalog/backup_rows.h"
+#include "broker/catalog/link_rows.h"
 #include "broker/common/counters.h"
 #include "broker/controller/cluster_services.h"
 
@@ -35,6 +36,7 @@ bool waits_for_recovery(const wire::RequestBody& body) {
          std::holds_alternative<wire::DeleteTopicRequest>(body) ||
          std::holds_alternative<wire::UndeleteTopicRequest>(body) ||
          std::holds_alternative<wire::ChangeConfigs>(body) ||
+         std::holds_alternative<wire::ChangeLink>(body) ||
          std::holds_alternative<wire::AlterAccessRequest>(body);
 }
 
@@ -417,11 +419,20 @@ void Dispatcher::route(const Call& call, const wire::RestoreState& request) {
   cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 
+void Dispatcher::route(const Call& call, const wire::ChangeLink& request) {
+  cluster_.control.operate(call.to, request, call.deadline_ms);
+}
+
 void Dispatcher::route(const Call& call, const wire::ChangeConfigs& request) {
   if (request.entity.kind >= wire::ConfigEntity::Kind::kEndedSessions &&
       call.to.principal.kind != Principal::Kind::kBroker)
     return call.to.fail(Code::kDenied,
                         "only brokers can change sessions, queues, backups or links this way");
+  if (request.entity.kind == wire::ConfigEntity::Kind::kGroup &&
+      call.to.principal.kind != Principal::Kind::kBroker) {
+    if (const auto own = check_queue_not_linked(catalog_, request.entity.name); !own.ok())
+      return call.to.fail(own.error().code, own.error().text);
+  }
   cluster_.control.operate(call.to, request, call.deadline_ms);
 }
 

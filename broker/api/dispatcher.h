@@ -108,6 +108,7 @@ class Dispatcher {
   void route(const Call& call, const wire::ChangeConfigs& request);
   void route(const Call& call, const wire::DescribeSettingsRequest& request);
   void route(const Call& call, const wire::RestoreState& request);
+  void route(const Call& call, const wire::ChangeLink& request);
   void route(const Call& call, const wire::DescribeAccessRequest& request);
   void route(const Call& call, const wire::CompactRequest& request);
   void route(const Call& call, const wire::TransactionRequest& request);

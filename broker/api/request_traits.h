@@ -144,6 +144,10 @@ constexpr RequestTraits traits_of(const wire::WriteMarkersRequest*) {
 constexpr RequestTraits traits_of(const wire::DescribeTransactionsRequest*) {
   return {"DescribeTransactions", Needs::kCluster, Audit::kNone, kAnyClient};
 }
+constexpr RequestTraits traits_of(const wire::ChangeLink*) {
+  return {"ChangeLink", Needs::kCluster, Audit::kNone,
+          "only the controller can change a link's state"};
+}
 constexpr RequestTraits traits_of(const wire::RestoreState*) {
   return {"RestoreState", Needs::kCluster, Audit::kNone, "only the controller can restore state"};
 }

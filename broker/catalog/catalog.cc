@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "broker/catalog/old_link_rows.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/kafka_names.h"
 
@@ -90,7 +91,10 @@ Result<Catalog> Catalog::from(CatalogState state) {
       catalog.index({id, number}, topic.partitions[number]);
     }
   }
+  catalog.links_ = state.links == LinkTables{} ? decode_link_rows(catalog.configs_.rows())
+                                               : std::move(state.links);
   catalog.forget_changes();  // all of it is kept
+  catalog.migrate_link_rows();
   return catalog;
 }
 
@@ -98,7 +102,10 @@ void Catalog::apply(Index index, const wire::catalog::Command& command) {
   CHECK(index > applied_);
   applied_ = index;
   using namespace wire::catalog;
-  if (!is_command<CreateTopic, ReplicaCreated, RestartCreation, SnapshotPart>(command)) {
+  const auto* link = std::get_if<wire::ChangeLink>(&command);
+  const bool is_cut =
+      link != nullptr && std::holds_alternative<transition::SetCut>(link->transition);
+  if (!is_cut && !is_command<CreateTopic, ReplicaCreated, RestartCreation, SnapshotPart>(command)) {
     serving_version_ = index;
     if (!is_command<AlterTopic, SetLogStart, MoveReplica, wire::GroupMembers, ReplicaDestroyed>(
             command))
@@ -124,6 +131,7 @@ CatalogChanges Catalog::everything() const {
 CatalogChanges Catalog::everything_but_topics() const {
   CatalogChanges all;
   all.access = access_.everything();
+  if (feature_level_ >= kLevelTypedLinks) all.links = links_.everything();
   for (const auto& [entity, values] : configs_.rows()) all.configs.insert(entity);
   for (const auto& [id, broker] : brokers_) all.brokers.insert(id);
   if (own_.created) all.partitions.insert(kCatalogPartition);
@@ -139,6 +147,7 @@ void Catalog::apply_one(const wire::ChangeAccess& command) {
 }
 
 void Catalog::apply_one(const wire::ChangeConfigs& command) {
+  if (command.entity.kind == wire::ConfigEntity::Kind::kLink) return apply_link_row(command);
   configs_.apply(
       command.entity.kind == wire::ConfigEntity::Kind::kQueue
           ? with_subscription_ids(command, configs_.of(command.entity), last_subscription_id())
@@ -190,6 +199,7 @@ void Catalog::apply_one(const wire::catalog::RegisterBroker& command) {
 
 void Catalog::apply_one(const wire::catalog::SetFeatureLevel& command) {
   feature_level_ = std::max(feature_level_, command.level);
+  migrate_link_rows();
 }
 
 // Proposed from an older state of the catalog, its numbers may be taken by now.

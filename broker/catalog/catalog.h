@@ -16,6 +16,7 @@
 #include "base/result.h"
 #include "broker/catalog/access_tables.h"
 #include "broker/catalog/dynamic_configs.h"
+#include "broker/catalog/link_tables.h"
 #include "wire/messages.h"
 
 namespace strandlog::broker {
@@ -156,6 +157,7 @@ struct CatalogState {
   std::optional<wire::Lifetimes> lifetimes = {};
   Term term = {};
   std::optional<wire::ForcedRecovery> forced = {};
+  LinkTables links = {};  ///< from feature level 24
 };
 
 /// What commands may have changed: the rest of a kept copy still stands, founding and counters
@@ -167,6 +169,7 @@ struct CatalogChanges {
   std::set<std::pair<TopicId, wire::CatalogReplica>> tombstones;
   AccessChanges access;
   std::set<wire::ConfigEntity> configs;
+  LinkChanges links;
   std::vector<GroupId> ended_groups;  ///< of purged topics
 
   void add_whole(const CatalogTopic& topic);
@@ -203,7 +206,7 @@ class Catalog {
   /// Like applied(), but it stands still at commands whose effects changes() lists as topics and
   /// partitions. Brokers need not agree on it.
   Index shared_version() const { return shared_version_; }
-  /// The same, but it stands still only at the creation of topics and replicas.
+  /// The same, but it stands still only at the creation of topics and replicas, and at links' cuts.
   Index serving_version() const { return serving_version_; }
   uint32_t feature_level() const { return feature_level_; }
   bool is_balancing_paused() const { return is_balancing_paused_; }
@@ -224,6 +227,12 @@ class Catalog {
   /// Differs whenever access() may have changed. Brokers need not agree on it.
   Index access_version() const { return access_version_; }
   const DynamicConfigs& configs() const { return configs_; }
+  /// Up to feature level 23, they are decoded from rows of configs().
+  const LinkTables& links() const { return links_; }
+  /// Why the transition is illegal now.
+  Result<void> check(const wire::ChangeLink& change) const;
+  /// Whether the last command about links has had its effect. Brokers need not agree on it.
+  const Result<void>& link_outcome() const { return link_outcome_; }
   /// What applies to the topic on this broker. Internal topics ignore the dynamic defaults.
   SettingMap settings_of(const CatalogTopic& topic, BrokerId broker) const;
   const CatalogTopic* topic_named(const std::string& name) const;
@@ -327,6 +336,9 @@ class Catalog {
   void apply_one(const wire::catalog::InviteBroker& command);
   void apply_one(const wire::catalog::SetBrokerCount& command);
   void apply_one(const wire::catalog::ReportLifetimes& command);
+  void apply_one(const wire::ChangeLink& command);
+  void apply_link_row(const wire::ChangeConfigs& command);
+  void migrate_link_rows();
   /// `restated` has the bits of the settings that a broker has just given a new value. No other one
   /// gets shorter, so that the removal of a broker deletes nothing.
   void update_lifetimes(uint32_t restated = 0);
@@ -392,6 +404,8 @@ class Catalog {
   Index access_version_;
   Index shared_version_, serving_version_;
   DynamicConfigs configs_;
+  LinkTables links_;
+  Result<void> link_outcome_;
   CatalogChanges changes_;
 };
 

@@ -70,6 +70,8 @@ struct KeyOf {
   Row operator()(const security::Acl& row) const { return acl_key(row); }
   Row operator()(const security::Quota& row) const { return "q" + row.user; }
   Row operator()(const wire::catalog::ConfigRow& row) const { return config_key(row.entity); }
+  Row operator()(const wire::StoredLink& row) const { return "l" + row.row.name; }
+  Row operator()(const wire::SourceClaims& row) const { return "s" + row.cluster; }
 };
 
 // ------------------------------------------------------------------------------------- reading
@@ -156,6 +158,11 @@ class Reader {
   void operator()(wire::catalog::ConfigRow row) {
     state_.configs[row.entity] = std::move(row.values);
   }
+  void operator()(wire::StoredLink row) {
+    state_.links.rows[row.row.name] = row.row;
+    state_.links.progress[row.row.name] = std::move(row.progress);
+  }
+  void operator()(const wire::SourceClaims& row) { state_.links.claims[row.cluster] = row; }
 
   std::optional<wire::catalog::TableHead> head;
   Result<Catalog> finish(Index applied) {
@@ -233,14 +240,33 @@ Result<void> check_head(const std::optional<wire::catalog::TableHead>& head,
   return {};
 }
 
+/// `named` has the fields that make the key.
+template <class Row>
+void put_or_erase(const Row* present, const Row& named, store::StateBatch& batch) {
+  if (present) {
+    batch.put(KeyOf()(named), wire::encode(wire::catalog::Row(*present)));
+  } else {
+    batch.erase(KeyOf()(named));
+  }
+}
+
+void add_link_rows(const LinkTables& tables, const LinkChanges& changes, store::StateBatch& batch) {
+  for (const std::string& name : changes.links) {
+    const bool exists = tables.rows.contains(name);
+    const wire::StoredLink link{exists ? tables.rows.at(name) : LinkRow{name},
+                                tables.progress_of(name)};
+    put_or_erase(exists ? &link : nullptr, link, batch);
+  }
+  for (const std::string& cluster : changes.sources) {
+    const SourceClaims& claims = tables.claims_of(cluster);
+    put_or_erase(claims.empty() ? nullptr : &claims, SourceClaims{cluster}, batch);
+  }
+}
+
 void add_access_rows(const AccessTables& tables, const AccessChanges& changes,
                      store::StateBatch& batch) {
   const auto store = [&]<class Row>(const Row* present, const Row& named) {
-    if (present) {
-      batch.put(KeyOf()(named), wire::encode(wire::catalog::Row(*present)));
-    } else {
-      batch.erase(KeyOf()(named));
-    }
+    put_or_erase(present, named, batch);
   };
   for (const std::string& name : changes.users) store(tables.user(name), security::User{name});
   for (const security::Acl& acl : changes.acls)
@@ -402,6 +428,7 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
     }
   }
   add_access_rows(catalog.access(), changes.access, batch);
+  add_link_rows(catalog.links(), changes.links, batch);
   for (const wire::ConfigEntity& entity : changes.configs) {
     if (const SettingMap& values = catalog.configs().of(entity); !values.empty()) {
       put(wire::catalog::ConfigRow{entity, values});

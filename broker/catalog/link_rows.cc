@@ -1,5 +1,7 @@
 #include "broker/catalog/link_rows.h"
 
+#include <format>
+
 #include "base/decimal.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/topic_config_table.h"
@@ -12,16 +14,6 @@ constexpr const char* kLinkStopped = "link.stopped";
 constexpr const char* kLinkUnverified = "link.unverified";
 constexpr const char* kLinkAdoptedMs = "link.adopted.ms";
 constexpr const char* kLinkAgesFromCopy = "link.ages.from.copy";
-
-wire::ConfigEntity link_entity(const std::string& link, const char* part = "") {
-  return {wire::ConfigEntity::Kind::kLink, link + part};
-}
-
-std::string joined_lines(const std::vector<std::string>& lines) {
-  std::string text;
-  for (const std::string& line : lines) text += line + "\n";
-  return text;
-}
 
 }  // namespace
 
@@ -66,14 +58,23 @@ wire::AlterTopicRequest plan_released_topic(const CatalogTopic& topic) {
   return request;
 }
 
+bool is_local_choice(std::string_view config) {
+  return config == kMinInSyncReplicas || config.starts_with("local.") ||
+         config.starts_with("remote.") || config == "archive.enable" ||
+         config == "deletion.protection";
+}
+
 bool follows_source(std::string_view config) {
   const TopicConfig* row = find_topic_config(config);
-  const bool is_local = config == kMinInSyncReplicas || config.starts_with("local.") ||
-                        config.starts_with("remote.") || config.ends_with(".throttled.replicas") ||
-                        config == "archive.enable" || config == "deletion.protection" ||
+  const bool is_local = is_local_choice(config) || config.ends_with(".throttled.replicas") ||
                         config == "restore.id" || config == "accepted.corruption" ||
                         is_link_config(config);
   return row != nullptr && row->has_effect && !is_local;
+}
+
+bool lists_inherited(const std::string& configs, const std::string& name,
+                     const std::string& value) {
+  return (";" + configs).contains(";" + inherited_entry(name, value));
 }
 
 std::string digest_of_ends(std::string topic_id, const std::vector<Offset>& ends) {
@@ -82,117 +83,9 @@ std::string digest_of_ends(std::string topic_id, const std::vector<Offset>& ends
   return std::to_string(wire::queue_hash(text));
 }
 
-wire::ChangeConfigs LinkRow::change() const {
-  wire::ChangeConfigs row{link_entity(name),
-                          {{"id", id},
-                           {"state", std::to_string(static_cast<int>(state))},
-                           {"since.ms", std::to_string(since_ms)},
-                           {"source", source},
-                           {"cluster", cluster},
-                           {"topics", topics},
-                           {"excluded", excluded},
-                           {"acls", copies_acls ? "1" : "0"},
-                           {"replication", std::to_string(replication)},
-                           {"unseen.ms", std::to_string(unseen_ms)},
-                           {"max.lag", std::to_string(max_lag)},
-                           {"missing", missing}}};
-  if (copies_quotas) row.set["quotas"] = "1";
-  if (copies_users) row.set["users"] = "1";
-  if (copies_certificates) row.set["certificates"] = "1";
-  if (accepts_empty_tails) row.set["empty.tails"] = "1";
-  return row;
-}
-
 Result<void> check_link_rows(const Catalog& catalog) {
-  return catalog.configs().tables().check(wire::ConfigEntity::Kind::kLink);
-}
-
-const LinkProgress& progress_of_link(const Catalog& catalog, const std::string& link) {
-  static const LinkProgress kNoProgress;
-  const auto& all = catalog.configs().tables().link_progress;
-  const auto found = all.find(link);
-  return found == all.end() ? kNoProgress : found->second;
-}
-
-wire::ChangeConfigs plan_claims(const std::string& link, ClaimsOfLink kind, const Claims& set,
-                                const std::set<uint64_t>& removed) {
-  const char* part = kind == &LinkProgress::users ? "/users" : "/quotas";
-  wire::ChangeConfigs change{link_entity(link, kind == &LinkProgress::acls ? "/acls" : part)};
-  for (const auto& [hash, claim] : set) {
-    change.set[std::to_string(hash)] =
-        claim == Claim{} ? "" : std::to_string(claim.applied) + "," + std::to_string(claim.pending);
-  }
-  for (const uint64_t hash : removed) change.unset.push_back(std::to_string(hash));
-  return change;
-}
-
-wire::ChangeConfigs plan_promoted_topics(const std::string& link,
-                                         const std::map<std::string, PromotedTopic>& set,
-                                         std::vector<std::string> removed) {
-  wire::ChangeConfigs change{link_entity(link, "/topics"), {}, std::move(removed)};
-  for (const auto& [name, topic] : set) {
-    std::string& text = change.set[name] = topic.id.text() + "," + std::to_string(topic.since_ms);
-    for (const Offset end : topic.ends) text += "," + std::to_string(end.value);
-  }
-  return change;
-}
-
-wire::ChangeConfigs plan_moved_groups(const std::string& link,
-                                      const std::map<std::string, MovedGroup>& set,
-                                      std::vector<std::string> removed) {
-  wire::ChangeConfigs change{link_entity(link, "/groups"), {}, std::move(removed)};
-  for (const auto& [name, group] : set) {
-    std::string& text = change.set[name] = std::to_string(static_cast<int>(group.reason));
-    for (const uint64_t hash : group.digest) text += "," + std::to_string(hash);
-  }
-  return change;
-}
-
-wire::ChangeConfigs plan_link_findings(const std::string& link, const LinkFindings& findings) {
-  return {link_entity(link, "/findings"),
-          {{"gaps", joined_lines(findings.gaps)},
-           {"notes", joined_lines(findings.notes)},
-           {"groups", std::to_string(findings.groups)}}};
-}
-
-wire::ChangeConfigs plan_queue_digest(const Catalog& catalog, const std::string& link,
-                                      const std::string& queue, std::string digest) {
-  wire::ChangeConfigs change{link_entity(link, "/queues"), {{queue, std::move(digest)}}};
-  for (const auto& [known, stored] : progress_of_link(catalog, link).queues) {
-    if (!is_queue(catalog, known)) change.unset.push_back(known);
-  }
-  return change;
-}
-
-wire::ChangeConfigs plan_forgotten_queues(const std::string& link,
-                                          std::vector<std::string> queues) {
-  return {link_entity(link, "/queues"), {}, std::move(queues)};
-}
-
-wire::ChangeConfigs plan_promoted_ends(const std::string& link,
-                                       const std::map<TopicId, uint64_t>& ends) {
-  wire::ChangeConfigs change{link_entity(link, "/ends")};
-  for (const auto& [topic, sum] : ends) change.set[topic.text()] = std::to_string(sum);
-  return change;
-}
-
-wire::ChangeConfigs plan_link_barrier(const std::string& link) { return {link_entity(link)}; }
-
-std::vector<wire::ChangeConfigs> plan_link_reset(const Catalog& catalog, const std::string& link) {
-  std::vector<wire::ChangeConfigs> changes;
-  for (const char* part :
-       {"/acls", "/queues", "/ends", "/users", "/quotas", "/topics", "/groups", "/findings"}) {
-    if (!catalog.configs().of(link_entity(link, part)).empty())
-      changes.push_back({link_entity(link, part), {}, {}, true});
-  }
-  return changes;
-}
-
-std::vector<wire::ChangeConfigs> plan_link_removal(const Catalog& catalog,
-                                                   const std::string& link) {
-  std::vector<wire::ChangeConfigs> changes = plan_link_reset(catalog, link);
-  if (find_link(catalog, link) != nullptr) changes.push_back({link_entity(link), {}, {}, true});
-  return changes;
+  if (catalog.links().malformed.empty()) return {};
+  return Error{Code::kCorruption, catalog.links().malformed};
 }
 
 const LinkRow* find_link(const Catalog& catalog, const std::string& name) {
@@ -222,7 +115,8 @@ bool is_link_target(const Catalog& catalog, const CatalogTopic* topic, const Lin
   if (topic == nullptr) return false;
   const auto& promoted = progress_of_link(catalog, link.name).topics;
   const auto found = promoted.find(topic->name);
-  return found == promoted.end() ? is_linked_by(topic, link) : found->second.id == topic->id;
+  if (found == promoted.end()) return is_linked_by(topic, link);
+  return found->second.id == topic->id && !found->second.has_failed_over;
 }
 
 bool is_group_promoted(const Catalog& catalog, const LinkRow& link, const std::string& group) {
@@ -252,6 +146,22 @@ Result<void> check_not_linked(const Catalog& catalog, const CatalogTopic& topic)
       "topic \"" + topic.name +
           "\" is a read-only copy: change it at the source, or see `strandlog link status " +
           link->name + "`"};
+}
+
+Result<void> check_queue_not_linked(const Catalog& catalog, const std::string& queue) {
+  for (const auto& [name, link] : links_of(catalog)) {
+    const LinkProgress& progress = progress_of_link(catalog, name);
+    if (!link.is_copying() || !progress.queues.contains(queue) || progress.groups.contains(queue))
+      continue;
+    for (const std::string& topic : topics_of_queue(catalog, queue)) {
+      if (is_link_target(catalog, catalog.topic_named(topic), link))
+        return Error{Code::kConflict,
+                     std::format("queue \"{}\" is a copy: change it at the source, or first run "
+                                 "`strandlog link promote {} --groups` with its name",
+                                 queue, name)};
+    }
+  }
+  return {};
 }
 
 }  // namespace strandlog::broker

@@ -1,4 +1,4 @@
-// The catalog's state of links: rows of DynamicConfigs, and configs of the linked topics.
+// What the catalog says about links, and the configs of the linked topics.
 #pragma once
 
 #include "broker/catalog/catalog.h"
@@ -34,47 +34,35 @@ wire::AlterTopicRequest plan_released_topic(const CatalogTopic& topic);
 
 /// DescribeConfigs returns a topic's `copied_digest` under this name, but only if asked for it.
 constexpr const char* kLinkCopied = "link.copied";
-/// Likewise for its `inherited_configs`.
+/// The value begins with this, and the link's ID follows, if a failover has aborted transactions.
+constexpr const char* kAbortedByFailover = "aborted by ";
+/// It returns a topic's `inherited_configs` in the same way.
 constexpr const char* kLinkInherited = "link.inherited";
 /// Likewise. It is "true" if the cluster serves Kafka's private request LinkState.
 constexpr const char* kLinkServesState = "link.serves.state";
+/// Likewise. It is "true" if LinkState gives the asking user a cut.
+constexpr const char* kLinkServesCuts = "link.serves.cuts";
 /// Of a source topic's ID and its partitions' ends. It is stored, and compared between clusters.
 std::string digest_of_ends(std::string topic_id, const std::vector<Offset>& ends);
 
 /// Whether a linked topic takes this config from its source.
 bool follows_source(std::string_view config);
+/// Whether an operator chooses this config for each cluster.
+bool is_local_choice(std::string_view config);
+/// inherited_configs() returns a text of these.
+inline std::string inherited_entry(const std::string& name, const std::string& value) {
+  return name + "=" + value + ";";
+}
+bool lists_inherited(const std::string& configs, const std::string& name, const std::string& value);
 
 /// kCorruption if a row about links is malformed.
 Result<void> check_link_rows(const Catalog& catalog);
 /// Valid until the catalog changes.
-const LinkProgress& progress_of_link(const Catalog& catalog, const std::string& link);
-
-// These change a link's progress. Their commands may need to be split.
-using ClaimsOfLink = Claims LinkProgress::*;
-wire::ChangeConfigs plan_claims(const std::string& link, ClaimsOfLink kind, const Claims& set,
-                                const std::set<uint64_t>& removed);
-wire::ChangeConfigs plan_promoted_topics(const std::string& link,
-                                         const std::map<std::string, PromotedTopic>& set,
-                                         std::vector<std::string> removed = {});
-wire::ChangeConfigs plan_moved_groups(const std::string& link,
-                                      const std::map<std::string, MovedGroup>& set,
-                                      std::vector<std::string> removed = {});
-wire::ChangeConfigs plan_link_findings(const std::string& link, const LinkFindings& findings);
-/// It also drops the digests of deleted queues.
-wire::ChangeConfigs plan_queue_digest(const Catalog& catalog, const std::string& link,
-                                      const std::string& queue, std::string digest);
-wire::ChangeConfigs plan_forgotten_queues(const std::string& link, std::vector<std::string> queues);
-wire::ChangeConfigs plan_promoted_ends(const std::string& link,
-                                       const std::map<TopicId, uint64_t>& ends);
-/// A command that changes nothing, and commits after all earlier ones.
-wire::ChangeConfigs plan_link_barrier(const std::string& link);
-/// Removes all of its progress.
-std::vector<wire::ChangeConfigs> plan_link_reset(const Catalog& catalog, const std::string& link);
-/// The link's own row goes last.
-std::vector<wire::ChangeConfigs> plan_link_removal(const Catalog& catalog, const std::string& link);
-
+inline const LinkProgress& progress_of_link(const Catalog& catalog, const std::string& link) {
+  return catalog.links().progress_of(link);
+}
 inline const std::map<std::string, LinkRow>& links_of(const Catalog& catalog) {
-  return catalog.configs().tables().links;
+  return catalog.links().rows;
 }
 /// Null if there is none. Valid until the catalog changes.
 const LinkRow* find_link(const Catalog& catalog, const std::string& name);
@@ -95,5 +83,7 @@ std::vector<wire::TopicPartition> linked_partitions(const Catalog& catalog, cons
 
 /// kDenied while a link copies the topic, and kBusy between the link's end and the topic's release.
 Result<void> check_not_linked(const Catalog& catalog, const CatalogTopic& topic);
+/// kConflict while a link's source owns the queue, because the link would undo a change.
+Result<void> check_queue_not_linked(const Catalog& catalog, const std::string& queue);
 
 }  // namespace strandlog::broker

@@ -56,10 +56,6 @@ RowClass class_of(const wire::ConfigEntity& entity) {
   return RowClass::kOwnArchive;
 }
 
-std::string link_of_row(const wire::ConfigEntity& entity) {
-  return entity.name.substr(0, entity.name.find('/'));
-}
-
 RowFilter configs_of_group(std::string group) {
   return [row = wire::ConfigEntity{wire::ConfigEntity::Kind::kGroup, std::move(group)}](
              const wire::ConfigEntity& entity) { return entity == row; };

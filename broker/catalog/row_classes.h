@@ -11,15 +11,13 @@ enum class RowClass {
   kClusterConfigs,  ///< the cluster's defaults, group configs, client quotas and ended sessions
   kBrokerConfigs,   ///< of single brokers
   kQueues,
-  kLinks,
+  kLinks,  ///< up to feature level 23
   kRestoredTopics,
   kOtherArchives,
   kOwnArchive,  ///< and the running restore; these never leave their catalog
 };
 
 RowClass class_of(const wire::ConfigEntity& entity);
-/// Of a row of RowClass::kLinks.
-std::string link_of_row(const wire::ConfigEntity& entity);
 
 using RowFilter = std::function<bool(const wire::ConfigEntity&)>;
 inline RowFilter rows_of(RowClass wanted) {

@@ -1,4 +1,4 @@
-// StateTables: the catalog's state of backups, links, queues and sessions, decoded from rows of
+// StateTables: the catalog's state of backups, queues and sessions, decoded from rows of
 // DynamicConfigs.
 #pragma once
 
@@ -82,98 +82,6 @@ struct RestoredTopic {
   wire::ChangeConfigs change(const Catalog& catalog, const TopicId& topic) const;
 };
 
-struct LinkRow {
-  enum class State { kCopying = 0, kPromoted = 1, kFailedOver = 2 };
-
-  std::string name;
-  std::string id;  ///< its topics have it as their link.id
-  State state = State::kCopying;
-  int64_t since_ms = 0;  ///< in that state
-  std::string source = {};
-  std::string cluster = {};                ///< the source's ID
-  std::string topics = {}, excluded = {};  ///< glob patterns, separated by commas
-  bool copies_acls = false;
-  uint32_t replication = 0;
-  // After a failover:
-  int64_t unseen_ms =
-      0;                 ///< for how long the source may have taken records that the link never saw
-  uint64_t max_lag = 0;  ///< the most offsets that it saw in one partition and did not copy
-  std::string missing = {};  ///< lines for people
-  // From feature level 21:
-  bool copies_quotas = false;
-  bool copies_users = false;
-  bool copies_certificates = false;  ///< the users' logins by client certificate
-  bool accepts_empty_tails = false;
-
-  bool operator==(const LinkRow&) const = default;
-  bool is_copying() const { return state == State::kCopying; }
-  wire::ChangeConfigs change() const;
-};
-
-/// A link's hold on one ACL, user or quota. The link may change it only while its digest here is
-/// one of these two. The digest of an absent one is 0.
-struct Claim {
-  static constexpr uint64_t kPresent = 1;         ///< the digest of every ACL
-  static constexpr uint64_t kLocal = UINT64_MAX;  ///< nothing has this digest
-
-  uint64_t applied = kPresent;
-  uint64_t pending = applied;  ///< it differs while the link makes a change
-  bool holds(uint64_t digest) const { return applied == digest || pending == digest; }
-  bool operator==(const Claim&) const = default;
-};
-/// By the hash of the subject's name.
-using Claims = std::map<uint64_t, Claim>;
-
-/// A topic that was promoted by name.
-struct PromotedTopic {
-  TopicId id;
-  int64_t since_ms = 0;
-  std::vector<Offset> ends = {};
-  bool operator==(const PromotedTopic&) const = default;
-};
-
-/// Of a group's position at a link's source: one hash for each topic.
-using GroupDigest = std::set<uint64_t>;
-/// The loss of a topic or of expired offsets is no progress.
-inline bool has_advanced(const GroupDigest& earlier, const GroupDigest& now) {
-  return !std::ranges::includes(earlier, now);
-}
-
-/// A group or queue that this cluster owns.
-struct MovedGroup {
-  enum class Reason {
-    kUsedHere = 0,  ///< only until it advances at the source too
-    kPromoted = 1,
-    kLinkPromoted = 2,  ///< it counts only once the link has ended
-  };
-  Reason reason = Reason::kUsedHere;
-  GroupDigest digest = {};  ///< at that time
-  bool operator==(const MovedGroup&) const = default;
-};
-
-/// What does not follow the source, as lines for people.
-struct LinkFindings {
-  std::vector<std::string> gaps = {};   ///< it should follow, so an operator must act
-  std::vector<std::string> notes = {};  ///< it is not meant to
-  uint64_t groups = 0;                  ///< those that do follow
-  bool operator==(const LinkFindings&) const = default;
-};
-
-/// What a link has done. Each member is a row.
-struct LinkProgress {
-  Claims acls;
-  /// By queue, a digest of the subscriptions and partitions whose start it has set.
-  std::map<std::string, std::string> queues;
-  std::map<TopicId, uint64_t> ends;  ///< the sum of each promoted topic's end offsets at that time
-  // From feature level 21:
-  Claims users = {}, quotas = {};
-  std::map<std::string, PromotedTopic> topics = {};
-  std::map<std::string, MovedGroup> groups = {};
-  LinkFindings findings = {};
-
-  bool operator==(const LinkProgress&) const = default;
-};
-
 /// After a link has ended, retention spares the partitions in which a group has not reached the
 /// copy's end.
 struct UnreadHold {
@@ -220,8 +128,6 @@ struct StateTables {
   uint64_t producer_range = 0;
   std::array<RestoredRow, kRestoredRows> restored;
   std::map<std::string, std::map<TopicId, QueueSubscription>> subscriptions;  ///< by queue
-  std::map<std::string, LinkRow> links;                                       ///< by name
-  std::map<std::string, LinkProgress> link_progress;                          ///< likewise
   std::map<std::string, EndedSessions> ended_sessions;                        ///< by user
   std::map<wire::ConfigEntity, Error> errors;
 };

@@ -5,6 +5,7 @@
 
 #include "broker/catalog/feature_level.h"
 #include "broker/catalog/internal_replicas.h"
+#include "broker/catalog/old_link_rows.h"
 #include "broker/controller/access_changes.h"
 #include "broker/controller/catalog_losses.h"
 #include "broker/controller/config_changes.h"
@@ -54,6 +55,12 @@ Error has_last_copies(BrokerId broker, const std::vector<std::string>& partition
                    name_of(broker) + ":" + named};
 }
 
+bool is_about_links(const wire::catalog::Command& command) {
+  const auto* row = std::get_if<wire::ChangeConfigs>(&command);
+  return row != nullptr ? row->entity.kind == wire::ConfigEntity::Kind::kLink
+                        : std::holds_alternative<wire::ChangeLink>(command);
+}
+
 }  // namespace
 
 // Judged by a catalog that holds all that was committed before it was asked.
@@ -76,6 +83,7 @@ void OperatorRequests::operate(const ReplyTo& to, uint32_t deadline_ms,
                     if (!proposed.ok())
                       return to.fail(proposed.error().code, proposed.error().text);
                     operations_[*proposed] = {to, deadline};
+                    if (is_about_links(**planned)) last_link_entry_ = *proposed;
                   });
 }
 
@@ -102,6 +110,9 @@ void OperatorRequests::settle_operation(const wire::catalog::Command& command) {
                                           ": check the user, then retry");
     }
   }
+  if (const Result<void>& outcome = catalog_.link_outcome();
+      is_about_links(command) && !outcome.ok())
+    return to.fail(outcome.error().code, outcome.error().text);
   const auto* want = std::get_if<wire::catalog::WantBroker>(&command);
   if (want && !catalog_.brokers().contains(want->broker)) {
     return to.fail(Code::kNotFound, name_of(want->broker) + " has just left the cluster");
@@ -288,6 +299,24 @@ OperatorRequests::Planned OperatorRequests::plan_for(const wire::ChangeConfigs& 
 
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::RestoreState& request) const {
   return {request};
+}
+
+// The catalog cannot check the rows of level 23. So they are planned only when no earlier ones are
+// on their way.
+OperatorRequests::Planned OperatorRequests::plan_for(const wire::ChangeLink& request) {
+  TRY(catalog_.check(request));
+  if (catalog_.feature_level() >= kLevelTypedLinks) return {request};
+  if (last_link_entry_ > catalog_.applied())
+    return Error{Code::kBusy, "an earlier change of a link is not committed yet: retry"};
+  LinkTables next = catalog_.links();
+  LinkChanges unused;
+  next.apply(request, unused);
+  const std::vector<wire::ChangeConfigs> rows = plan_link_rows(next, catalog_.configs());
+  if (rows.empty()) return {std::nullopt};
+  for (const wire::ChangeConfigs& row : std::span(rows).first(rows.size() - 1)) {
+    ASSIGN(last_link_entry_, writer_.propose(row));
+  }
+  return {rows.back()};
 }
 
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::CancelMoveRequest& request) const {

@@ -62,6 +62,8 @@ class OperatorRequests {
   Planned plan_for(const wire::AlterAccessRequest& request) const;
   Planned plan_for(const wire::ChangeConfigs& request) const;
   Planned plan_for(const wire::RestoreState& request) const;
+  /// Below feature level 24, it proposes all rows but the last itself.
+  Planned plan_for(const wire::ChangeLink& request);
   /// For a manual change now.
   int64_t held_until_ms() const;
   Result<void> may_leave(BrokerId broker) const;
@@ -73,6 +75,7 @@ class OperatorRequests {
   CatalogWriter& writer_;
   ConfirmedReads& confirmed_;
   EventReporter& reporter_;
+  Index last_link_entry_;
   std::map<Index, Operation> operations_;  ///< by the index of the command
 };
 

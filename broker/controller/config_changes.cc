@@ -91,8 +91,9 @@ Result<void> check_decodes(const wire::ChangeConfigs& change) {
 
 Result<void> check_config_change(const Catalog& catalog, const wire::ChangeConfigs& change) {
   TRY(check_decodes(change));
-  if (change.entity.kind == EntityKind::kBackup || change.entity.kind == EntityKind::kLink)
-    return {};
+  if (change.entity.kind == EntityKind::kLink)
+    return Error{Code::kInvalidArgument, "a link changes only through its transitions"};
+  if (change.entity.kind == EntityKind::kBackup) return {};
   const auto is_long = [](const std::string& name) { return name.size() > kMaxEntityName; };
   if (change.set.size() + change.unset.size() > kMaxChangedConfigs ||
       std::ranges::any_of(change.unset, is_long) ||

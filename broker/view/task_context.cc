@@ -48,6 +48,16 @@ Async<wire::AnswerBody> TaskContext::call(wire::RequestBody body, BrokerId broke
   co_return std::move(response.answer);
 }
 
+Async<> TaskContext::confirm_leaderships(std::vector<wire::TopicPartition> partitions) {
+  wire::ListOffsetsRequest request;
+  for (const wire::TopicPartition& where : partitions) request.items.push_back({where});
+  AWAIT_ASSIGN(const wire::AnswerBody answer, call(std::move(request)));
+  for (const auto& item : std::get<wire::ListOffsetsAnswer>(answer).items) {
+    if (item.error) co_return to_error(*item.error);
+  }
+  co_return {};
+}
+
 Async<wire::AnswerBody> TaskContext::call_coordinator(std::string name, wire::RequestBody body) {
   auto calling = router.call_coordinator(name, std::move(body));
   InternalClient::Response response = co_await calling;

@@ -28,6 +28,8 @@ struct TaskContext : ShardContext {
 
   /// By default to this broker. So a deposed controller changes nothing in the catalog.
   Async<wire::AnswerBody> call(wire::RequestBody body, BrokerId broker = {});
+  /// Fails unless a majority confirms that this broker leads them.
+  Async<> confirm_leaderships(std::vector<wire::TopicPartition> partitions);
   /// One attempt, to the coordinator of a group or queue.
   Async<wire::AnswerBody> call_coordinator(std::string name, wire::RequestBody body);
   /// Like call(), for a request with its own deadline or with records in its response.

@@ -13,6 +13,7 @@ strandlog_test(broker_test
     catalog/catalog_test.cc
     catalog/leader_epochs_test.cc
     catalog/leaders_test.cc
+    catalog/link_tables_test.cc
     catalog/state_tables_test.cc
     cluster/group_changes_test.cc
     cluster/leader_transfers_test.cc

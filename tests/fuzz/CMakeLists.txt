@@ -18,7 +18,9 @@ add_library(fuzz_entries STATIC
   credentials.cc http_target.cc log_state.cc segment_reference.cc side_files.cc store_check.cc text.cc
   archive.cc decoding.cc queue_state.cc ${queue_sources} source.cc ${link_sources}
   catalog_state.cc ${PROJECT_SOURCE_DIR}/broker/catalog/state_tables.cc
-  ${PROJECT_SOURCE_DIR}/broker/catalog/ended_sessions.cc topic_file.cc
+  ${PROJECT_SOURCE_DIR}/broker/catalog/ended_sessions.cc
+  ${PROJECT_SOURCE_DIR}/broker/catalog/link_tables.cc
+  ${PROJECT_SOURCE_DIR}/broker/catalog/old_link_rows.cc topic_file.cc
   json_filter.cc ${PROJECT_SOURCE_DIR}/tools/cli/records/json_filter.cc
   ${PROJECT_SOURCE_DIR}/tools/cli/admin/topic_file.cc ${PROJECT_SOURCE_DIR}/tools/cli/admin/yaml_tree.cc)
 target_link_libraries(fuzz_entries PUBLIC strandlog_flags strandlog_wire strandlog_http_target strandlog_kafka_codec

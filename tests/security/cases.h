@@ -269,6 +269,9 @@ class Cases {
   List<wire::BackupStepRequest> of(Type<wire::BackupStepRequest>) const {
     return {reaching(wire::BackupStepRequest{}, cluster(kAll), Code::kDenied)};
   }
+  List<wire::ChangeLink> of(Type<wire::ChangeLink>) const {
+    return {reaching(wire::ChangeLink{}, cluster(kAll), Code::kDenied)};
+  }
   List<wire::RestoreState> of(Type<wire::RestoreState>) const {
     return {reaching(wire::RestoreState{}, cluster(kAll), Code::kDenied)};
   }

@@ -204,6 +204,7 @@ struct BackupStepRequest {
     kWriteGroups = 11,  ///< commits the changes in `groups`
     /// Without items: a page of this broker's `replicas` of topics, from the ID `attempt` on.
     kListReplicas = 12,
+    kHoldForLink = 13,  ///< from level 24: as kHold, but kBusy if commits would wait for long
   };
   Step step = Step::kHold;
   uint64_t attempt = 0;

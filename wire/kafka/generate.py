@@ -25,6 +25,7 @@ PRIMITIVES = {
     "bytes": "std::string",
     "records": "Records",
 }
+PRIVATE_TAG = 100  # a structure can have one such field
 FIELD = re.compile(
     r"( +)(\w+) (\w+)(\[\])?(\?)?(?: (\d+)(?:\+|-(\d+)))?(?: id (\d+)\+)?(?: tag (\d+))?(?: = (\S+))?"
 )
@@ -165,7 +166,13 @@ def definitions(message: Message) -> list[str]:
         plain = [transfer(one) for one in message.structs[name] if one.tag is None]
         tagged = [one for one in message.structs[name] if one.tag is not None]
         linkage = "[[maybe_unused]] static " if name else ""
-        lines += [f"{linkage}void read(Reader& io, {kind}& value) {{", *plain, "  io.tagged_fields();", "}"]
+        private = "".join(f"{one.tag}, value.{one.name}" for one in tagged if (one.tag or 0) >= PRIVATE_TAG)
+        lines += [
+            f"{linkage}void read(Reader& io, {kind}& value) {{",
+            *plain,
+            f"  io.tagged_fields({private});",
+            "}",
+        ]
         lines += [
             f"{linkage}void write(Writer& io, const {kind}& value) {{",
             *plain,

@@ -81,14 +81,19 @@ void Reader::field(Records& value) {
   if (!batches.empty()) value.pieces.emplace_back(input_.owner(), batches);
 }
 
-void Reader::tagged_fields() {
+void Reader::seek_tag(std::optional<uint32_t> tag, const std::function<void()>& read) {
   constexpr uint32_t kMaxTags = 64;
   if (!is_flexible_) return;
   const uint32_t count = varint();
   if (count > kMaxTags) return fail(Code::kTooLarge, "a structure has more than 64 tagged fields");
   for (uint32_t i = 0; i < count; ++i) {
-    varint();
-    take(varint());
+    const bool is_wanted = varint() == tag;
+    const uint32_t size = varint();
+    if (is_wanted) {
+      read();
+    } else {
+      take(size);
+    }
   }
 }
 

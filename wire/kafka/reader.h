@@ -3,6 +3,7 @@
 
 #include <bit>
 #include <concepts>
+#include <functional>
 #include <utility>
 
 #include "base/result.h"
@@ -65,9 +66,15 @@ class Reader {
   requires std::is_class_v<Struct>
   void field(Struct& value) { read(*this, value); }
   /// Skips the tagged fields that end each structure in a flexible version.
-  void tagged_fields();
+  void tagged_fields() { seek_tag(std::nullopt); }
+  /// Likewise, but it reads the one with this tag.
+  template <class Value>
+  void tagged_fields(uint32_t tag, Value& value) {
+    seek_tag(tag, [&] { field(value); });
+  }
 
  private:
+  void seek_tag(std::optional<uint32_t> tag, const std::function<void()>& read = {});
   template <class Element>
   void elements(size_t count, std::vector<Element>& value) {
     if (count > elements_left_) return fail(Code::kTooLarge, "it has too many array elements");

@@ -1,7 +1,7 @@
 // Requests about links, and their responses. From feature level 17.
 #pragma once
 
-#include "wire/common_messages.h"
+#include "wire/link/state.h"
 
 namespace strandlog::wire {
 
@@ -14,7 +14,8 @@ struct LinkRequest {
     kVerify = 3,
     kPromote = 4,
     kFailOver = 5,
-    kDelete = 6
+    kDelete = 6,
+    kFailOverTopics = 7  ///< from feature level 24: those that `promoted_topics` match
   };
   Action action = Action::kDescribe;
   std::string name = {};  ///< empty with kDescribe: all links, without their topics
@@ -68,6 +69,7 @@ struct LinkStatus {
   std::vector<std::string> problems = {};
   std::vector<std::string> waits = {};  ///< why it cannot be promoted yet
   LinkVerification verification = {};
+  int64_t progress_age_ms = -1;  ///< since the source had the copied offsets and jobs; -1: unknown
   bool operator==(const LinkStatus&) const = default;
 };
 
@@ -78,7 +80,16 @@ struct LinkAnswer {
 
 /// From the controller to the leader of the partitions.
 struct LinkStepRequest {
-  enum class Step : uint8_t { kReport = 0, kVerify = 1, kReach = 2, kCompareEnds = 3 };
+  enum class Step : uint8_t {
+    kReport = 0,
+    kVerify = 1,
+    kReach = 2,
+    kCompareEnds = 3,
+    // From feature level 24:
+    kCut = 4,     ///< at a source: a confirmed report, with the `open` transactions
+    kSettle = 5,  ///< commits the copied transactions that the catalog allows
+    kAbort = 6,   ///< after a failover: aborts the others
+  };
   Step step = Step::kReport;
   uint64_t catalog_index = 0;  ///< the leader's catalog must have come this far
   std::vector<TopicPartition> partitions = {};
@@ -107,6 +118,11 @@ struct CopyReport {
   uint64_t unstable = 0;            ///< offsets at the source that an open transaction holds back
   uint64_t shifted_timestamps = 0;  ///< verified records that differ only in their timestamps
   bool is_pending = false;          ///< kCompareEnds has run out of time, and can be repeated
+  bool is_stopped = false;          ///< it copies nothing until an operator acts
+  uint64_t unsettled = 0;           ///< offsets here that an open transaction holds back
+  // For kCut:
+  bool has_transactions = false;  ///< open or ended ones
+  std::vector<OpenTransaction> open = {};
   bool operator==(const CopyReport&) const = default;
 };
 

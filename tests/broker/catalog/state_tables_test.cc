@@ -71,51 +71,6 @@ TEST(StateTables, TheRowsOfOtherArchivesKeepTheirStoredForm) {
   EXPECT_TRUE(plan_whole_rows(catalog.configs(), rows_of(RowClass::kClusterConfigs)).empty());
 }
 
-TEST(StateTables, TheRowsOfALinkKeepTheirStoredForm) {
-  constexpr auto kLink = wire::ConfigEntity::Kind::kLink;
-  std::vector changes = {plan_claims("l", &LinkProgress::acls, {{5, {}}, {UINT64_MAX, {}}}, {}),
-                         plan_claims("l", &LinkProgress::acls, {}, {5}),
-                         plan_queue_digest(Catalog(), "l", "q", "9"),
-                         plan_promoted_ends("l", {{TopicId{}, 12}})};
-  const Catalog catalog = catalog_with_rows(changes);
-  const DynamicConfigs::Rows stored = {{{kLink, "l/acls"}, {{"18446744073709551615", ""}}},
-                                       {{kLink, "l/queues"}, {{"q", "9"}}},
-                                       {{kLink, "l/ends"}, {{TopicId{}.text(), "12"}}}};
-  EXPECT_EQ(catalog.configs().rows(), stored);
-  EXPECT_EQ(progress_of_link(catalog, "l"),
-            (LinkProgress{{{UINT64_MAX, {}}}, {{"q", "9"}}, {{TopicId{}, 12}}}));
-
-  DynamicConfigs configs(stored);
-  for (const auto& change : plan_link_removal(catalog, "l")) configs.apply(change);
-  EXPECT_TRUE(configs.rows().empty() && configs.tables().link_progress.empty());
-}
-
-TEST(StateTables, TheOwnersOfALinkKeepTheirStoredForm) {
-  LinkProgress progress{{{5, {0, 1}}}, {}, {}, {{6, {7}}}, {{8, {Claim::kLocal}}}};
-  progress.topics["t"] = {TopicId{}, 9, {{10}, {0}}};
-  progress.groups["g"] = {MovedGroup::Reason::kPromoted, {11}};
-  progress.findings = {{"a", "b"}, {"c"}, 12};
-  DynamicConfigs configs;
-  for (const auto& change :
-       {plan_claims("l", &LinkProgress::acls, progress.acls, {}),
-        plan_claims("l", &LinkProgress::users, progress.users, {}),
-        plan_claims("l", &LinkProgress::quotas, progress.quotas, {}),
-        plan_promoted_topics("l", progress.topics), plan_moved_groups("l", progress.groups),
-        plan_link_findings("l", progress.findings)})
-    configs.apply(change);
-
-  constexpr auto kLink = wire::ConfigEntity::Kind::kLink;
-  const DynamicConfigs::Rows stored = {
-      {{kLink, "l/acls"}, {{"5", "0,1"}}},
-      {{kLink, "l/users"}, {{"6", "7,7"}}},
-      {{kLink, "l/quotas"}, {{"8", "18446744073709551615,18446744073709551615"}}},
-      {{kLink, "l/topics"}, {{"t", TopicId{}.text() + ",9,10,0"}}},
-      {{kLink, "l/groups"}, {{"g", "1,11"}}},
-      {{kLink, "l/findings"}, {{"gaps", "a\nb\n"}, {"notes", "c\n"}, {"groups", "12"}}}};
-  EXPECT_EQ(configs.rows(), stored);
-  EXPECT_EQ(configs.tables().link_progress.at("l"), progress);
-}
-
 TEST(StateTables, TheConfigsOfALinkedTopicKeepTheirStoredForm) {
   CatalogTopic topic;
   topic.settings = {{"link.id", "1"},
@@ -146,17 +101,9 @@ TEST(StateTables, AMalformedNumberIsAnErrorUntilItsRowChanges) {
   constexpr auto kBackup = wire::ConfigEntity::Kind::kBackup;
   const std::string id = TopicId{}.text();
   const wire::ChangeConfigs malformed[] = {
-      {{kBackup, "archive"}, {{"claim", "1x"}}},
-      {{kBackup, "restore"}, {{"phase", "5"}}},
-      {{kBackup, "producers"}, {{"range", ""}}},
-      {{kBackup, "topics-0"}, {{id, "5"}}},
-      {{kBackup, "topics-0"}, {{id + ".ends", "1,,2"}}},
-      {queue_entity("q"), {{id, "t,-1"}}},
-      {{wire::ConfigEntity::Kind::kLink, "l/acls"}, {{"x", ""}}},
-      {{wire::ConfigEntity::Kind::kLink, "l/users"}, {{"1", "2"}}},
-      {{wire::ConfigEntity::Kind::kLink, "l/topics"}, {{"t", id + ",1,x"}}},
-      {{wire::ConfigEntity::Kind::kLink, "l/groups"}, {{"g", "3,1"}}},
-      {{wire::ConfigEntity::Kind::kLink, "l/ends"}, {{id, "-"}}}};
+      {{kBackup, "archive"}, {{"claim", "1x"}}},         {{kBackup, "restore"}, {{"phase", "5"}}},
+      {{kBackup, "producers"}, {{"range", ""}}},         {{kBackup, "topics-0"}, {{id, "5"}}},
+      {{kBackup, "topics-0"}, {{id + ".ends", "1,,2"}}}, {queue_entity("q"), {{id, "t,-1"}}}};
   for (const wire::ChangeConfigs& change : malformed) {
     EXPECT_EQ(check_config_change(Catalog(), change).error().code, Code::kInvalidArgument);
     DynamicConfigs configs;

@@ -91,28 +91,5 @@ TEST(LinkRules, AGroupHasMovedOnlyIfTheSourceIsKnownToHaveStoodStill) {
   EXPECT_EQ(judge_group({true, false, {}}, {}, one), kBoth);
 }
 
-TEST(LinkRules, ALinkEndsOnce) {
-  using enum LinkRow::State;
-  const LinkRow fresh{"l", ""}, copying{"l", "1"}, promoted{"l", "1", kPromoted},
-      failed_over{"l", "1", kFailedOver};
-  const struct {
-    std::optional<LinkRow> stored;
-    LinkRow next;
-    bool is_allowed;
-  } rows[] = {{{}, fresh, true},
-              {{}, promoted, false},
-              {copying, copying, true},
-              {copying, promoted, true},
-              {copying, failed_over, true},
-              {copying, fresh, false},
-              {copying, {"l", "1", kCopying, 0, "other"}, false},
-              {promoted, copying, false},
-              {promoted, failed_over, false},
-              {failed_over, promoted, false},
-              {promoted, fresh, true}};
-  for (const auto& row : rows)
-    EXPECT_EQ(may_replace_link(row.stored, row.next), row.is_allowed) << &row - rows;
-}
-
 }  // namespace
 }  // namespace strandlog::broker
