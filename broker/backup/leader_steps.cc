@@ -11,7 +11,9 @@ namespace strandlog::broker {
 namespace {
 
 constexpr int64_t kMaxHoldMs = 2000;
-constexpr int64_t kKeepOffsetsMs = 60'000;
+constexpr int64_t kKeepOffsetsMs = 60'000, kKeepLinkOffsetsMs = 5000;
+constexpr int64_t kJoinPauseMs = 200, kLinkPatienceMs = 1000, kSpareCommitsMs = 15'000;
+constexpr size_t kMaxHolds = 32;
 constexpr int64_t kStepWaitMs = 500, kStepPollMs = 25;
 constexpr size_t kOffsetPageBytes = 256u << 10;
 
@@ -71,6 +73,7 @@ Async<> LeaderSteps::take_step(wire::BackupStepRequest& request) {
   using enum wire::BackupStepRequest::Step;
   switch (request.step) {
     case kHold:
+    case kHoldForLink:
       AWAIT_TRY(hold(request));
       break;
     case kPositions:
@@ -122,49 +125,84 @@ Async<> LeaderSteps::take_step(wire::BackupStepRequest& request) {
   co_return {};
 }
 
+// Links ask every few seconds, so they must neither extend a pause nor repeat one that has failed.
+Result<void> LeaderSteps::check_hold_for_link() const {
+  const Time now = context_.turn.now;
+  if (now < refuses_links_until_)
+    return Error{Code::kBusy, "a pause of the commits has recently taken too long"};
+  if (holds_.size() >= kMaxHolds || (paused_at_ && now > paused_at_->plus_ms(kJoinPauseMs)))
+    return Error{Code::kBusy, "commits are paused for a restore point or another link"};
+  return {};
+}
+
 Async<> LeaderSteps::hold(const wire::BackupStepRequest& request) {
-  end_hold();
-  attempt_ = request.attempt;
-  held_at_ = context_.turn.now;
-  held_.clear();
+  Hold next{context_.turn.now, request.step == wire::BackupStepRequest::Step::kHoldForLink};
+  if (next.is_for_link) CO_TRY(check_hold_for_link());
   for (const wire::BackupItem& item : request.items) {
     wire::WireError error;
     const auto log = logs_.find(item.where.partition, error);
     if (!log) co_return Error{error.code, error.text};
-    held_[item.where] = {log->uid, log->term};
+    next.logs[item.where] = {log->uid, log->term};
   }
-  is_holding_ = true;
+  for (auto earlier = holds_.begin(); !next.is_for_link && earlier != holds_.end();) {
+    if (!earlier->second.is_for_link) end_hold(earlier->first);
+    earlier = earlier->second.is_for_link ? std::next(earlier) : holds_.erase(earlier);
+  }
+  const uint64_t attempt = request.attempt;
+  holds_[attempt] = next;
+  if (!paused_at_ && !is_mutant(Mutant::kBackupHoldsNoCommits)) transactions_.hold_commits();
+  paused_at_ = paused_at_.value_or(next.since);
   if (is_mutant(Mutant::kBackupHoldsNoCommits)) co_return {};
-  transactions_.hold_commits();
   // A marker for a partition without a leader cannot be written. The others get a moment.
   const bool may_be_stuck = !request.items.empty() && request.items.front().number != 0;
-  const Time patience = may_be_stuck ? held_at_.plus_ms(kStepWaitMs) : Time{INT64_MAX};
+  const Time patience = may_be_stuck       ? next.since.plus_ms(kStepWaitMs)
+                        : next.is_for_link ? next.since.plus_ms(kLinkPatienceMs)
+                                           : Time{INT64_MAX};
   AWAIT_TRY(context_.until([&] {
-    return !is_holding_ || !transactions_.is_committing() || context_.turn.now >= patience;
+    return !is_holding(attempt) || !transactions_.is_committing() || context_.turn.now >= patience;
   }));
-  if (!is_holding_)
-    co_return Error{Code::kTimeout, "a transaction's markers were not written within 2 s"};
+  if (next.is_for_link && transactions_.is_committing()) {
+    refuses_links_until_ = context_.turn.now.plus_ms(kSpareCommitsMs);
+    end_hold(attempt);
+  }
+  if (!is_holding(attempt))
+    co_return Error{Code::kTimeout, "a transaction's markers were not written in time"};
   co_return {};
 }
 
-void LeaderSteps::end_hold() {
-  if (!std::exchange(is_holding_, false)) return;
-  context_.metrics.counters[counter_name("backup_last_pause_us")] =
-      static_cast<uint64_t>(context_.turn.now.us - held_at_.us);
+bool LeaderSteps::is_holding(uint64_t attempt) const {
+  return holds_.contains(attempt) && holds_.at(attempt).is_active;
+}
+
+void LeaderSteps::end_hold(uint64_t attempt) {
+  if (!is_holding(attempt)) return;
+  Hold& hold = holds_.at(attempt);
+  hold.is_active = false;
+  if (!hold.is_for_link)
+    context_.metrics.counters[counter_name("backup_last_pause_us")] =
+        static_cast<uint64_t>(context_.turn.now.us - hold.since.us);
+  if (std::ranges::any_of(holds_, [](const auto& one) { return one.second.is_active; })) return;
+  paused_at_.reset();
   transactions_.release_commits();
 }
 
 void LeaderSteps::tick() {
-  if (context_.turn.now < held_at_.plus_ms(is_holding_ ? kMaxHoldMs : kKeepOffsetsMs)) return;
-  end_hold();
-  held_.clear();
+  std::erase_if(holds_, [this](const auto& one) {
+    const Hold& hold = one.second;
+    const int64_t keep_ms = hold.is_for_link ? kKeepLinkOffsetsMs : kKeepOffsetsMs;
+    if (context_.turn.now < hold.since.plus_ms(hold.is_active ? kMaxHoldMs : keep_ms)) return false;
+    if (hold.is_active && hold.is_for_link)
+      refuses_links_until_ = context_.turn.now.plus_ms(kSpareCommitsMs);
+    end_hold(one.first);
+    return true;
+  });
 }
 
 // Without the confirmation, a restore point could have half a transaction:
 //   1. This coordinator holds its commits, and is deposed without knowing it.
 //   2. Its successor commits a transaction while the partitions report their ends.
 Async<> LeaderSteps::release(const wire::BackupStepRequest& request) {
-  if (request.attempt == attempt_) end_hold();
+  end_hold(request.attempt);
   AWAIT_TRY(confirm_leaderships(request.items));
   for (const wire::BackupItem& item : request.items) CO_TRY(held_log(request.attempt, item.where));
   co_return {};
@@ -172,10 +210,11 @@ Async<> LeaderSteps::release(const wire::BackupStepRequest& request) {
 
 Result<LeaderSteps::HeldLog*> LeaderSteps::held_log(uint64_t attempt,
                                                     const wire::TopicPartition& where) {
-  const auto held = held_.find(where);
-  if (attempt == attempt_ && held != held_.end() &&
-      context_.led(held->second.uid, held->second.term))
-    return &held->second;
+  if (const auto hold = holds_.find(attempt); hold != holds_.end()) {
+    const auto held = hold->second.logs.find(where);
+    if (held != hold->second.logs.end() && context_.led(held->second.uid, held->second.term))
+      return &held->second;
+  }
   return Error{Code::kStale, "the coordinator changed, or had to hold commits for more than 2 s"};
 }
 
@@ -246,13 +285,9 @@ Async<> LeaderSteps::take_ends(Items& items) {
 }
 
 Async<> LeaderSteps::confirm_leaderships(const Items& items) {
-  wire::ListOffsetsRequest request;
-  for (const wire::BackupItem& item : items) request.items.push_back({item.where});
-  AWAIT_ASSIGN(const wire::AnswerBody answer, context_.call(std::move(request)));
-  for (const auto& item : std::get<wire::ListOffsetsAnswer>(answer).items) {
-    if (item.error) co_return Error{item.error->code, item.error->text};
-  }
-  co_return {};
+  std::vector<wire::TopicPartition> partitions;
+  for (const wire::BackupItem& item : items) partitions.push_back(item.where);
+  return context_.confirm_leaderships(std::move(partitions));
 }
 
 Result<void> LeaderSteps::update(wire::BackupItem& item, const Update& change) {

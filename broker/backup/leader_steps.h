@@ -19,7 +19,7 @@ class LeaderSteps {
         restores_(restores) {}
 
   Async<wire::AnswerBody> serve(wire::BackupStepRequest request);
-  /// Ends a hold that the controller has abandoned.
+  /// Ends a hold that was abandoned.
   void tick();
 
  private:
@@ -31,10 +31,20 @@ class LeaderSteps {
     std::vector<std::string> offset_pages = {};
   };
 
+  /// One attempt's pause of the commits. Those of links and of a restore point can overlap.
+  struct Hold {
+    Time since;
+    bool is_for_link = false;
+    bool is_active = true;
+    std::map<wire::TopicPartition, HeldLog> logs = {};
+  };
+
   Async<> take_step(wire::BackupStepRequest& request);
   Async<> hold(const wire::BackupStepRequest& request);
   Async<> release(const wire::BackupStepRequest& request);
-  void end_hold();
+  Result<void> check_hold_for_link() const;
+  bool is_holding(uint64_t attempt) const;
+  void end_hold(uint64_t attempt);
   /// kStale unless this broker has led that partition of __groups ever since the attempt's hold.
   Result<HeldLog*> held_log(uint64_t attempt, const wire::TopicPartition& where);
   Result<void> take_positions(wire::BackupStepRequest& request);
@@ -51,10 +61,9 @@ class LeaderSteps {
   TransactionCoordinator& transactions_;
   Uploader& uploader_;
   PartitionRestores& restores_;
-  uint64_t attempt_ = 0;
-  Time held_at_;
-  bool is_holding_ = false;
-  std::map<wire::TopicPartition, HeldLog> held_;
+  std::map<uint64_t, Hold> holds_;  ///< by attempt
+  std::optional<Time> paused_at_;   ///< while any is active
+  Time refuses_links_until_;
   std::shared_ptr<const GroupsPreview> preview_;
 };
 

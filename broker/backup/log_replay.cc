@@ -170,7 +170,11 @@ Async<> LogReplay::restore_records() {
   };
   AWAIT_TRY(scan(has_records, [this](const EntryView& entry, bool is_lost) -> Result<void> {
     const EntryHeader& header = entry.header;
-    if (header.record_count == 0 || header.base_offset != log_.next_offset ||
+    // It would otherwise keep a transaction open for each producer that a link has ever copied.
+    const auto marker =
+        header.kind == EntryKind::kMarker && !is_lost ? Marker::decode(entry.body) : std::nullopt;
+    const bool ends_copied = marker && !marker->rest;
+    if ((header.record_count == 0 && !ends_copied) || header.base_offset != log_.next_offset ||
         header.base_offset >= point_.end)
       return {};
     if (!is_lost && header.kind != EntryKind::kLossMarker) return append_batch(entry);
@@ -199,10 +203,12 @@ Async<> LogReplay::abort_transactions() {
   const auto& open = log_.producers.transactions().open();
   while (open.lower_bound(kRestoredProducer) != open.end() &&
          !is_mutant(Mutant::kRestoreLeavesTransactionsOpen)) {
-    const Marker abort{open.rbegin()->first, open.rbegin()->second.epoch};
-    const std::vector<uint8_t> body = abort.encode(log_.last_append_time_ms);
+    // A link copies only committed records. Its failover has aborted those that it did not keep.
+    const auto& [producer, last] = *open.rbegin();
+    const Marker marker{producer, last.epoch, 0, Marker::is_copied(producer)};
+    const std::vector<uint8_t> body = marker.encode(log_.last_append_time_ms);
     AWAIT_TRY(await_room(body.size()));
-    CO_TRY(append(EntryKind::kMarker, 1, body));
+    CO_TRY(append(EntryKind::kMarker, marker.commits ? 0 : 1, body));
   }
   co_return {};
 }

@@ -305,8 +305,9 @@ Async<> StateRecovery::check_retention() {
       continue;
     }
     if (!checks.contains(topic->id))
-      checks[topic->id] = RetentionCheck::of(topic->id, topic->settings, catalog.configs(),
-                                             context_.config, context_.turn.wall_ms);
+      checks[topic->id] =
+          RetentionCheck::of(topic->id, topic->settings, catalog.configs(), catalog.links(),
+                             context_.config, context_.turn.wall_ms);
     if (checks[topic->id].was_exceeded(*item.survey)) exceeded.insert(topic->id);
     released.push_back(item.where);
   }

@@ -136,6 +136,24 @@ void Groups::handle(const ReplyTo& to, const wire::GroupHeartbeatRequest& reques
   heartbeat(to, led, whole, deadline);
 }
 
+// A link's source can have a group of the same name. Their topics keep the two apart.
+bool Groups::is_copy_for_other_topics(Partition& partition,
+                                      const wire::groups::Commit& commit) const {
+  if (commit.removes || commit.items.empty() ||
+      commit.items.front().leader_epoch != wire::CommittedOffset::kCopied)
+    return false;
+  wire::GroupState group =
+      partition.log.table().describe(commit.group).value_or(state_of(commit.group, {}));
+  describe_live(partition, group);
+  std::set<std::string> subscribed;
+  for (const wire::GroupMember& member : group.members)
+    subscribed.insert(member.topics.begin(), member.topics.end());
+  return !subscribed.empty() && std::ranges::none_of(commit.items, [&](const auto& item) {
+    const CatalogTopic* topic = catalog_.topic(item.where.topic);
+    return topic == nullptr || subscribed.contains(topic->name);
+  });
+}
+
 void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request) {
   if (auto fits = check(request.commit); !fits.ok()) {
     return to.fail(fits.error().code, fits.error().text);
@@ -168,8 +186,9 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
         const CatalogTopic* topic = catalog_.topic(item.where.topic);
         return topic && is_being_restored(*topic);
       });
+  const bool is_apart = is_restore || is_copy_for_other_topics(*led.partition, commit);
   commit.is_checked =
-      !needs_no_member && !is_restore && has_classic_members(*led.partition, commit.group);
+      !needs_no_member && !is_apart && has_classic_members(*led.partition, commit.group);
   if (commit.is_checked && commit.member.empty()) {  // from outside the group
     wire::CommitOffsetsAnswer answer;
     for (const wire::CommittedOffset& item : commit.items) answer.refused.push_back(item.where);
@@ -177,7 +196,7 @@ void Groups::handle(const ReplyTo& to, const wire::CommitOffsetsRequest& request
   }
   Result<void> allowed;
   if (commit.is_checked) allowed = check_classic_commit(*led.partition, commit);
-  commit.is_checked |= is_restore;
+  commit.is_checked |= is_apart;
   // As in Kafka, a rebalance does not fail a transaction of the current generation.
   if (is_transactional && !allowed.ok() && allowed.error().code == Code::kInterrupted) allowed = {};
   if (!allowed.ok()) return to.fail(allowed.error().code, allowed.error().text);

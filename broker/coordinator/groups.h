@@ -162,6 +162,7 @@ class Groups : private CoordinatorLogs::Observer {
   void forget_if_unused(Replica& replica, Partition& partition, const std::string& name,
                         const ConsumerGroup& group);
   void describe_live(Partition& partition, wire::GroupState& state) const;
+  bool is_copy_for_other_topics(Partition& partition, const wire::groups::Commit& commit) const;
   /// Null, with the error set, if this broker does not coordinate the group or it is not classic.
   /// Only a join `creates` a group.
   ClassicGroup* find_classic(const std::string& name, bool creates, kafka::ErrorCode& error);

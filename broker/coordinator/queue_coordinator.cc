@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/catalog/backup_rows.h"
+#include "broker/catalog/link_rows.h"
 #include "broker/catalog/queue_registry.h"
 
 namespace strandlog::broker {
@@ -188,6 +189,9 @@ void QueueCoordinator::handle(const ReplyTo& to, const wire::AlterQueueRequest& 
                               uint32_t deadline_ms) {
   const auto led = locate(to, request.queue);
   if (!led) return;
+  if (const auto own = check_queue_not_linked(context_.catalog, request.queue);
+      !own.ok() && to.principal.kind != Principal::Kind::kBroker)
+    return to.fail(own.error().code, own.error().text);
   auto commands = commands_for(*led, request);
   if (!commands.ok()) return to.fail(commands.error().code, commands.error().text);
   Live& live = live_[request.queue];

@@ -5,6 +5,7 @@
 #include "base/record_batch.h"
 #include "broker/common/accepted_corruption.h"
 #include "broker/common/counters.h"
+#include "broker/common/kafka_names.h"
 #include "broker/coordinator/offset_records.h"
 #include "broker/kafka/partitions.h"
 #include "broker/kafka/served_holes.h"
@@ -23,7 +24,7 @@ void add_hole(const wire::Hole& hole, ReadRange& read) {
 
 // False if the partition was created again during the fetch.
 bool add_entries(const Catalog& catalog, const Bytes& run, const GroupId& group, ReadRange& read,
-                 kafka::Records& records) {
+                 bool tells_times, kafka::FetchResponse::Partition& response) {
   for (size_t at = 0; at < run.size();) {
     const auto header = decode_entry_header(run.view().subspan(at), group);
     if (!header.ok()) return false;
@@ -35,6 +36,9 @@ bool add_entries(const Catalog& catalog, const Bytes& run, const GroupId& group,
       add_hole(*hole, read);
       continue;
     }
+    auto& times = response.append_times;
+    if (tells_times && (times.empty() || times.back().time_ms != header->append_time_ms))
+      times.push_back({kafka_offset(read.end), header->append_time_ms});
     read.end = header->next_offset();
     read.end_timestamp_ms = 0;
     if (content == EntryContent::kCompactedRecords) {
@@ -43,7 +47,7 @@ bool add_entries(const Catalog& catalog, const Bytes& run, const GroupId& group,
     }
     if (content == EntryContent::kGroupOffsets)
       batch = Bytes::take(offset_records(catalog, *header, batch));
-    if (!batch.empty()) records.pieces.push_back(std::move(batch));
+    if (!batch.empty()) response.records.pieces.push_back(std::move(batch));
   }
   return true;
 }
@@ -83,8 +87,9 @@ void fill_fetched_partition(const KafkaCall& call, const GroupId& group, Offset 
   read.end_timestamp_ms = item.passed_timestamp_ms;
   // A new leader's high watermark may be too low. The client must not take it for the end.
   bool is_valid = item.error || item.is_end || item.high_watermark != item.read_from;
+  const bool is_link = call.client.id == kLinkClientId;
   for (const Bytes& run : runs)
-    is_valid = is_valid && add_entries(call.backend.catalog(), run, group, read, response.records);
+    is_valid = is_valid && add_entries(call.backend.catalog(), run, group, read, is_link, response);
   if (item.follower != BrokerId{})
     response.preferred_read_replica = static_cast<int32_t>(item.follower.value);
   if (!is_valid) {

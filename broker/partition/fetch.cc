@@ -300,13 +300,14 @@ bool Fetch::start_read(PendingFetch& pending, size_t index, Replica& replica) {
     return true;
   }
   item.limit = bytes;
-  auto outcome = log_.read(replica, {.from = item.asked.from,
-                                     .last = upto,
-                                     .max_bytes = bytes,
-                                     .lists_aborted = pending.request.reads_committed,
-                                     .reads_ahead = !pending.request.is_exact,
-                                     .is_of_copy = pending.request.of_copy,
-                                     .is_exact = pending.request.is_exact});
+  auto outcome = log_.read(
+      replica, {.from = item.asked.from,
+                .last = upto,
+                .max_bytes = bytes,
+                .lists_aborted = pending.request.reads_committed || pending.request.lists_aborted,
+                .reads_ahead = !pending.request.is_exact,
+                .is_of_copy = pending.request.of_copy,
+                .is_exact = pending.request.is_exact});
   const auto* disk = std::get_if<PartitionLog::DiskRead>(&outcome);
   if (disk == nullptr) return keep(pending, item, std::move(outcome));
   item.reading = std::max(bytes, entry_bytes);

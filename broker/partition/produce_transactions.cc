@@ -81,7 +81,7 @@ Result<Index> Produce::append_marker(Replica& replica, const wire::WriteMarkersR
   Marker marker{request.producer, request.epoch, request.serial, request.commits};
   const auto open = transactions.open().find(request.producer);
   if (request.serial == 0) {
-    if (open == transactions.open().end() ||
+    if (open == transactions.open().end() || Marker::is_copied(request.producer) ||
         request.orphan.value_or(open->second.first_offset) != open->second.first_offset)
       return Error{Code::kConflict, "producer " + std::to_string(request.producer) +
                                         " has no open transaction in this partition"};

@@ -8,6 +8,7 @@
 #include "broker/common/tier_settings.h"
 #include "broker/common/topic_config_table.h"
 #include "broker/controller/config_changes.h"
+#include "broker/kafka/admin/link_cut.h"
 #include "broker/kafka/apis.h"
 #include "broker/kafka/topics.h"
 
@@ -222,8 +223,10 @@ Result<std::vector<KafkaConfigValue>> dynamic_configs(const Backend& backend, in
 }
 
 /// Only a request that names them gets them, so tools that copy configs never see them.
-void add_link_configs(const Catalog& catalog, const TopicId& topic,
+void add_link_configs(const Backend& backend, const TopicId& topic,
                       std::vector<KafkaConfigValue>& configs) {
+  const Catalog& catalog = backend.catalog();
+  configs.push_back({kLinkServesCuts, check_serves_cuts(backend).ok() ? "true" : "false"});
   configs.push_back({kLinkCopied, copied_digest(catalog, topic)});
   configs.push_back({kLinkInherited, inherited_configs(catalog, topic)});
   configs.push_back({kLinkServesState, "true"});
@@ -256,8 +259,7 @@ Task<kafka::DescribeConfigsResponse> serve(const KafkaCall& call,
       } else {
         configs = topic_configs(call.backend.config(), call.backend.catalog().configs(),
                                 topic.settings, copies_of(topic));
-        if (asked.keys && !asked.keys->empty())
-          add_link_configs(call.backend.catalog(), topic.id, configs);
+        if (asked.keys && !asked.keys->empty()) add_link_configs(call.backend, topic.id, configs);
       }
     } else if (auto found = dynamic_configs(call.backend, asked.type, asked.name); found.ok()) {
       configs = std::move(*found);

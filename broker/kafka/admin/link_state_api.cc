@@ -3,7 +3,7 @@
 #include "broker/catalog/link_rows.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/task_group.h"
-#include "broker/kafka/apis.h"
+#include "broker/kafka/admin/link_cut.h"
 #include "broker/state/link_image.h"
 
 namespace strandlog::broker {
@@ -31,7 +31,7 @@ LinkImageScope scope_of_page(const KafkaCall& call, const kafka::LinkStateReques
                              kafka::LinkStateResponse& response) {
   using enum security::Operation;
   const Backend& backend = call.backend;
-  LinkImageScope scope;
+  LinkImageScope scope{.takes_typed_links = call.client.version >= 1};
   for (const std::string& topic : request.topics) {
     if (may_export(backend, Access::topic(kDescribe, topic))) scope.topics.insert(topic);
   }
@@ -86,6 +86,13 @@ Async<kafka::LinkStateResponse> export_page(const KafkaCall& call,
   const Time deadline = router.now().plus_ms(kExportPageMs);
   kafka::LinkStateResponse response;
   const LinkImageScope scope = scope_of_page(call, request, response);
+  if (request.wants_cut) {
+    auto cutting = add_cut(call, scope.topics, response);
+    if (const auto added = co_await cutting; !added.ok())
+      co_return kafka::LinkStateResponse{.cut_problem = added.error().text};
+    response.has_more = false;
+    co_return response;
+  }
   const StateImage image = capture_for_link(router.catalog(), scope);
   response.image = encode_link_image(image);
   TaskGroup<kafka::LinkStateResponse::Queue> exports(kQueuesExportedAtOnce);
