@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/state/earlier_copies.h"
 #include "broker/state/row_state.h"
 
 namespace strandlog::broker {
@@ -49,7 +48,7 @@ security::Quota with_all_limits(security::Quota quota) {
   return quota;
 }
 
-/// What the image's links have copied stays known, although only the `kept` ones remain.
+/// The claims stay with the access that they are about, although only the `kept` links remain.
 void add_access(const StateMove& move, AccessCommands commands, const std::set<std::string>& kept,
                 StateChanges& changes) {
   if (!move.config.security.is_on()) {
@@ -60,12 +59,15 @@ void add_access(const StateMove& move, AccessCommands commands, const std::set<s
   }
   for (wire::ChangeAccess& command : commands)
     changes.commands.emplace_back(wire::AlterAccessRequest{std::move(command)});
-  std::set<std::string> dropped;
-  for (const auto& [name, link] : move.image.configs.tables().links) {
-    if (!kept.contains(name)) dropped.insert(name);
+  for (auto [cluster, claims] : move.image.links.claims) {
+    const bool has_link = std::ranges::any_of(kept, [&](const std::string& name) {
+      return move.image.links.rows.at(name).cluster == cluster;
+    });
+    for (const ClaimsOfKind kind : kClaimKinds) {
+      for (auto& [subject, claim] : claims.*kind) claim.is_inherited |= !has_link;
+    }
+    changes.add_all(plan_claims(claims, move.catalog.links().claims_of(cluster)));
   }
-  changes.add_all(
-      plan_earlier_copies(move.catalog, move.image.access, move.image.configs.tables(), dropped));
 }
 
 }  // namespace

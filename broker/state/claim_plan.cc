@@ -1,50 +1,58 @@
 #include "broker/state/claim_plan.h"
 
+#include "broker/catalog/old_link_rows.h"
+
 namespace strandlog::broker {
 namespace {
 
-constexpr size_t kClaimsPerCommand = 1000;
+std::optional<Claim> find_claim(const Claims& claims, const std::string& name) {
+  auto found = claims.find(name);
+  if (found == claims.end()) found = claims.find(hashed_claim_key(name));
+  return found == claims.end() ? std::nullopt : std::optional(found->second);
+}
 
 }  // namespace
 
-ClaimPlan::ClaimPlan(const Catalog& catalog, const LinkRow& link, ClaimsOfLink kind)
-    : catalog_(catalog), kind_(kind), links_{link.name} {
-  for (const auto& [name, other] : links_of(catalog)) {
-    if (name != link.name && other.cluster == link.cluster) links_.push_back(name);
-  }
+ClaimPlan::ClaimPlan(const Catalog& catalog, const std::string& cluster, ClaimsOfKind kind)
+    : catalog_(catalog), cluster_(cluster), kind_(kind) {}
+
+std::optional<Claim> ClaimPlan::find(const std::string& name) const {
+  return find_claim(stored_, name);
 }
 
-std::optional<Claim> ClaimPlan::find(uint64_t key) const {
-  for (const std::string& link : links_) {
-    const Claims& claims = progress_of_link(catalog_, link).*kind_;
-    if (const auto found = claims.find(key); found != claims.end()) return found->second;
-  }
-  return std::nullopt;
-}
-
-bool ClaimPlan::is_claimed(uint64_t key, uint64_t here) const {
-  const std::optional<Claim> claim = find(key);
+bool ClaimPlan::is_claimed(const std::string& name, uint64_t here) const {
+  const std::optional<Claim> claim = find(name);
   return claim && claim->holds(here);
 }
 
-ClaimPlan::Verdict ClaimPlan::decide(uint64_t key, uint64_t at_source, uint64_t here) {
-  seen_.insert(key);
-  const std::optional<Claim> claim = find(key);
+bool ClaimPlan::was_deleted_here(const std::string& name) const {
+  return std::ranges::any_of(catalog_.links().claims, [&](const auto& source) {
+    const std::optional<Claim> claim = find_claim(source.second.*kind_, name);
+    return claim && !claim->holds(0);
+  });
+}
+
+std::string ClaimPlan::meet(const std::string& name) {
+  const std::string hashed = hashed_claim_key(name);
+  if (catalog_.feature_level() < kLevelTypedLinks) return *met_.insert(hashed).first;
+  if (const auto old = confirmed_.extract(hashed)) confirmed_.try_emplace(name, old.mapped());
+  return *met_.insert(name).first;
+}
+
+void ClaimPlan::skip(const std::string& name) { meet(name); }
+
+ClaimPlan::Verdict ClaimPlan::decide(const std::string& name, uint64_t at_source, uint64_t here) {
+  const std::string key = meet(name);
+  const std::optional<Claim> claim = find(name);
   if (!claim && at_source == 0) return Verdict::kEqual;
-  if (claim ? !is_claimed(key, here) : here != 0) {
+  if (claim ? !claim->holds(here) : here != 0) {
     const Claim kept = claim.value_or(Claim{Claim::kLocal});
-    if (at_source == 0 && here != 0 && kept.applied == Claim::kLocal) {
-      dropped_.insert(key);
-    } else {
-      confirmed_[key] = kept;
-    }
+    confirmed_[key] = kept;
+    if (at_source == 0 && here != 0 && kept.applied == Claim::kLocal) confirmed_.erase(key);
     return here == at_source ? Verdict::kEqual : Verdict::kLocal;
   }
-  if (at_source == 0) {
-    dropped_.insert(key);
-  } else {
-    confirmed_[key] = {at_source};
-  }
+  confirmed_[key] = {at_source};
+  if (at_source == 0) confirmed_.erase(key);
   // A later command may fail in every round, and a pending claim would then undo a revocation.
   if (here == at_source && here != 0 && claim && claim->applied != here) announced_[key] = {here};
   if (here == at_source) return Verdict::kEqual;
@@ -52,51 +60,26 @@ ClaimPlan::Verdict ClaimPlan::decide(uint64_t key, uint64_t at_source, uint64_t 
   return Verdict::kChange;
 }
 
-void ClaimPlan::adopt(uint64_t key, uint64_t digest) {
-  seen_.insert(key);
+void ClaimPlan::adopt(const std::string& name, uint64_t digest) {
+  const std::string key = meet(name);
   announced_[key] = confirmed_[key] = {digest};
 }
 
-void ClaimPlan::release(uint64_t key) {
-  seen_.insert(key);
-  confirmed_[key] = {Claim::kLocal};
+// A claim on something that neither side has stays if it was revoked here, and there is room.
+std::vector<wire::ChangeLink> ClaimPlan::confirmations() const {
+  const bool has_room = confirmed_.size() < LinkTables::kMaxItems / 2;
+  Claims kept = confirmed_;
+  std::erase_if(kept, [&](const auto& one) {
+    return !met_.contains(one.first) && (one.second.holds(0) || !has_room);
+  });
+  return plan(kept, announced_);
 }
 
-// A claim on something that neither side has stays only if it was revoked here.
-std::vector<wire::ChangeConfigs> ClaimPlan::confirmations() const {
-  std::set<uint64_t> dropped = dropped_;
-  for (const auto& [key, claim] : progress_of_link(catalog_, links_.front()).*kind_) {
-    if (!seen_.contains(key) && is_claimed(key, 0)) dropped.insert(key);
-  }
-  return plan(confirmed_, dropped);
-}
-
-std::vector<wire::ChangeConfigs> ClaimPlan::plan(const Claims& set,
-                                                 const std::set<uint64_t>& dropped) const {
-  std::vector<wire::ChangeConfigs> changes;
-  for (const std::string& link : links_) {
-    const Claims& stored = progress_of_link(catalog_, link).*kind_;
-    const bool is_own = link == links_.front();
-    Claims some;
-    std::set<uint64_t> gone;
-    const auto flush = [&](size_t from_size) {
-      if (some.size() + gone.size() >= from_size)
-        changes.push_back(
-            plan_claims(link, kind_, std::exchange(some, {}), std::exchange(gone, {})));
-    };
-    for (const auto& [key, claim] : set) {
-      const bool is_current = stored.contains(key) && stored.at(key) == claim &&
-                              (!announced_.contains(key) || announced_.at(key) == claim);
-      if ((is_own || stored.contains(key)) && !is_current) some[key] = claim;
-      flush(kClaimsPerCommand);
-    }
-    for (const uint64_t key : dropped) {
-      if (stored.contains(key) || (is_own && announced_.contains(key))) gone.insert(key);
-      flush(kClaimsPerCommand);
-    }
-    flush(1);
-  }
-  return changes;
+std::vector<wire::ChangeLink> ClaimPlan::plan(const Claims& wanted, const Claims& present) const {
+  SourceClaims after{cluster_}, before{cluster_};
+  after.*kind_ = wanted;
+  before.*kind_ = present;
+  return plan_claims(after, before);
 }
 
 }  // namespace strandlog::broker

@@ -6,13 +6,8 @@
 
 namespace strandlog::broker {
 
-/// The key of the claim on a user, a quota or an ACL.
-inline uint64_t claim_key(const std::string& name) { return wire::queue_hash(name); }
-inline uint64_t claim_key(const security::Acl& acl) { return claim_key(acl.text()); }
-
-/// A link changes a subject only while that is what the link has left there. So a local change or
-/// revocation stays, until somebody restores the link's version. All links from one cluster share
-/// their claims, so none undoes what happened to the copy of another.
+/// A link changes a subject only while that is what a link from the same cluster has left there. So
+/// a local change or revocation stays, until somebody restores the link's version.
 class ClaimPlan {
  public:
   enum class Verdict {
@@ -21,32 +16,35 @@ class ClaimPlan {
     kLocal,   ///< it differs, and belongs to this cluster
   };
 
-  ClaimPlan(const Catalog& catalog, const LinkRow& link, ClaimsOfLink kind);
+  ClaimPlan(const Catalog& catalog, const std::string& cluster, ClaimsOfKind kind);
 
+  std::optional<Claim> find(const std::string& name) const;
   /// Whether the subject, which has this digest here, is a link's.
-  bool is_claimed(uint64_t key, uint64_t here) const;
-  /// Call one of these four for each subject that either side has. 0 is the digest of none.
-  Verdict decide(uint64_t key, uint64_t at_source, uint64_t here);
-  void skip(uint64_t key) { seen_.insert(key); }
-  /// Claims a subject that has this digest on both sides, whoever has created it.
-  void adopt(uint64_t key, uint64_t digest);
-  /// It belongs to this cluster from now on.
-  void release(uint64_t key);
+  bool is_claimed(const std::string& name, uint64_t here) const;
+  /// Whether a link from any cluster has seen the subject here, where it is now absent.
+  bool was_deleted_here(const std::string& name) const;
+  /// Call one of these three for each subject that either side has. 0 is the digest of none.
+  Verdict decide(const std::string& name, uint64_t at_source, uint64_t here);
+  void skip(const std::string& name);
+  /// Claims a subject that has this digest here, whoever has created it.
+  void adopt(const std::string& name, uint64_t digest);
 
   /// They must precede the changes.
-  std::vector<wire::ChangeConfigs> announcements() const { return plan(announced_, {}); }
+  std::vector<wire::ChangeLink> announcements() const { return plan(announced_, stored_); }
   /// They must follow the changes.
-  std::vector<wire::ChangeConfigs> confirmations() const;
+  std::vector<wire::ChangeLink> confirmations() const;
 
  private:
-  std::optional<Claim> find(uint64_t key) const;
-  std::vector<wire::ChangeConfigs> plan(const Claims& set, const std::set<uint64_t>& dropped) const;
+  /// Notes that the round has met the subject, and returns the key of its claim from now on.
+  std::string meet(const std::string& name);
+  std::vector<wire::ChangeLink> plan(const Claims& wanted, const Claims& present) const;
 
   const Catalog& catalog_;
-  const ClaimsOfLink kind_;
-  std::vector<std::string> links_;  ///< this one, and then the others from its cluster
-  Claims announced_, confirmed_;
-  std::set<uint64_t> seen_, dropped_;
+  const std::string& cluster_;
+  const ClaimsOfKind kind_;
+  const Claims& stored_ = catalog_.links().claims_of(cluster_).*kind_;
+  Claims announced_ = stored_, confirmed_ = stored_;
+  std::set<std::string> met_;
 };
 
 }  // namespace strandlog::broker

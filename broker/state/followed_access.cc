@@ -1,9 +1,9 @@
 #include "broker/state/followed_access.h"
 
+#include "broker/catalog/old_link_rows.h"
 #include "broker/catalog/row_classes.h"
 #include "broker/state/access_state.h"
 #include "broker/state/claim_plan.h"
-#include "broker/state/earlier_copies.h"
 
 namespace strandlog::broker {
 namespace {
@@ -66,55 +66,11 @@ auto keys_of_both(const Map& one, const Map& other) {
   return keys;
 }
 
-bool covers_any_of(const security::Acl& acl, const std::set<std::string>& names) {
-  if (!acl.is_prefix && acl.name != security::kWildcard) return names.contains(acl.name);
-  const std::string prefix = acl.is_prefix ? acl.name : "";
-  const auto next = names.lower_bound(prefix);
-  return next != names.end() && next->starts_with(prefix);
-}
-
-/// The topics or the groups, by who owns them.
-struct ResourceOwners {
-  std::set<std::string> followed, local;
-
-  /// A pattern follows while it covers any resource that follows.
-  bool is_local(const security::Acl& acl) const {
-    return !covers_any_of(acl, followed) && covers_any_of(acl, local);
-  }
-};
-
-ResourceOwners topic_owners(const StateMove& move) {
-  ResourceOwners owners{move.link.topics, {}};
-  for (const auto& [id, topic] : move.catalog.topics()) {
-    if (is_internal_topic(topic.name)) continue;
-    (copying_link_of(move.catalog, topic) ? owners.followed : owners.local).insert(topic.name);
-  }
-  for (const auto& [name, link] : links_of(move.catalog)) {
-    for (const auto& [topic, promoted] : progress_of_link(move.catalog, name).topics)
-      owners.local.insert(topic);
-  }
-  for (const std::string& name : owners.followed) owners.local.erase(name);
-  return owners;
-}
-
-ResourceOwners group_owners(const StateMove& move) {
-  ResourceOwners owners{move.link.groups, {}};
-  for (const auto& [name, link] : links_of(move.catalog)) {
-    for (const auto& [group, moved] : progress_of_link(move.catalog, name).groups) {
-      if (!is_group_promoted(move.catalog, link, group)) continue;
-      owners.local.insert(group);
-      owners.followed.erase(group);
-    }
-  }
-  return owners;
-}
-
 class AccessFollower {
  public:
   AccessFollower(const StateMove& move, StateChanges& changes) : move_(move), changes_(changes) {}
 
   void run() {
-    changes_.add_all(plan_earlier_copies(move_.catalog, local_, {}));
     std::vector<const ClaimPlan*> plans;
     if (move_.link.has_acls) plans.push_back(&follow_acls());
     if (move_.link.has_users) plans.push_back(&follow_users());
@@ -134,58 +90,41 @@ class AccessFollower {
   }
 
   const ClaimPlan& follow_acls() {
-    const ResourceOwners topics = topic_owners(move_), groups = group_owners(move_);
-    const auto follow = [&](const security::Acl& acl) {
-      const bool is_of_group = acl.resource == security::Resource::kGroup;
-      follow_acl(acl, is_of_group
-                          ? groups.is_local(acl)
-                          : acl.resource == security::Resource::kTopic && topics.is_local(acl));
-    };
-    for (const security::Acl& acl : source_.acls()) follow(acl);
+    for (const security::Acl& acl : source_.acls()) follow_acl(acl);
     for (const security::Acl& acl : local_.acls()) {
-      if (!source_.acls().contains(acl)) follow(acl);
+      if (!source_.acls().contains(acl)) follow_acl(acl);
     }
     return acls_;
   }
 
-  void follow_acl(const security::Acl& acl, bool is_of_local_resource) {
-    const uint64_t key = claim_key(acl);
+  void follow_acl(const security::Acl& acl) {
+    const std::string name = acl.text();
     const bool is_at_source = source_.acls().contains(acl), is_here = local_.acls().contains(acl);
-    if (is_of_local_resource) {
-      // Only its link's row says that a group was promoted, and that link can be deleted.
-      if (acl.resource == security::Resource::kGroup && !acl.is_prefix &&
-          acl.name != security::kWildcard &&
-          (is_at_source || acls_.is_claimed(key, Claim::kPresent)))
-        return acls_.release(key);
-      if (is_at_source && !is_here)
-        changes_.note(effects::kDropped, "access", acl.text(),
-                      "not copied, because this cluster owns what they cover");
-      return acls_.skip(key);
-    }
     const bool only_revokes = !is_at_source && !acl.is_deny;
+    const bool takes_right = only_revokes || (acl.is_deny && !is_here);
+    if (moved_.is_of_own_resource(acl) || (takes_right && moved_.concerns_moved_client(acl))) {
+      if (!is_here) note(name, "not copied, because this cluster owns what they cover");
+      if (only_revokes && acls_.is_claimed(name, Claim::kPresent))
+        note(name, "the source has revoked these grants, which stay for what has moved here");
+      return acls_.skip(name);
+    }
     if (move_.link.undecided.contains(acl) || (!move_.link.may_add_acls && !only_revokes))
-      return acls_.skip(key);
-    const ClaimVerdict verdict =
-        acls_.decide(key, is_at_source ? Claim::kPresent : 0, is_here ? Claim::kPresent : 0);
-    if (verdict == ClaimVerdict::kChange) (is_at_source ? wanted_ : present_).add(acl);
-    if (verdict == ClaimVerdict::kLocal && is_at_source)
-      changes_.note(effects::kDropped, "access", acl.text(),
-                    "not copied, because they were deleted here");
-    if (verdict != ClaimVerdict::kChange && only_revokes) note_remaining_grant(acl);
+      return acls_.skip(name);
+    if (!is_here && (acl.is_deny ? acls_.find(name) && !acls_.is_claimed(name, 0)
+                                 : acls_.was_deleted_here(name))) {
+      note(name, "not copied, because they were deleted here");
+      return acls_.skip(name);
+    }
+    if (acls_.decide(name, is_at_source ? Claim::kPresent : 0, is_here ? Claim::kPresent : 0) ==
+        ClaimVerdict::kChange) {
+      (is_at_source ? wanted_ : present_).add(acl);
+    } else if (only_revokes && grants_linked_resource(acl)) {
+      note(name, "only this cluster has these grants, so delete any that the source has revoked");
+    }
   }
 
-  // A link removes only the ACLs that it has created. Any other group may be this cluster's own.
-  void note_remaining_grant(const security::Acl& acl) {
-    const bool is_linked = grants_linked_resource(acl);
-    if (earlier_.acls.contains(claim_key(acl)) &&
-        (is_linked || acl.resource != security::Resource::kGroup)) {
-      changes_.note(effects::kOmitted, "access", acl.text(),
-                    "the source has revoked these grants, which remain here from an earlier link");
-    } else if (is_linked) {
-      changes_.note(
-          effects::kDropped, "access", acl.text(),
-          "only this cluster has these grants, so delete any that the source has revoked");
-    }
+  void note(const std::string& name, const char* text) {
+    changes_.note(effects::kDropped, "access", name, text);
   }
 
   bool grants_linked_resource(const security::Acl& acl) const {
@@ -204,51 +143,50 @@ class AccessFollower {
     security::User wanted = source_.user(name) ? *source_.user(name) : security::User{name};
     if (!with_certificate && wanted.accepts_certificate &&
         !(present && present->accepts_certificate))
-      changes_.note(effects::kDropped, "access", name,
-                    "not copied without --certificates: the certificate logins of these users");
+      note(name, "not copied without --certificates: the certificate logins of these users");
     if (!with_certificate)
       wanted.accepts_certificate =
           wanted.accepts_certificate && present && present->accepts_certificate;
-    const uint64_t key = claim_key(name), here = digest_of_user(present, with_certificate);
+    const uint64_t here = digest_of_user(present, with_certificate);
     const uint64_t at_source =
         wanted.has_credentials() ? digest_of_user(&wanted, with_certificate) : 0;
-    if (here == 0 && !move_.link.may_add_logins) return users_.skip(key);
-    const bool may_change = here == 0 || users_.is_claimed(key, here);
+    if (here == 0 && !move_.link.may_add_logins) return users_.skip(name);
+    if (here != 0 && here != at_source && users_.find(name) && moved_.has_moved(name)) {
+      note(name, "these users differ from the source's, and stay for what has moved here");
+      return users_.skip(name);
+    }
+    const bool is_inherited = is_earlier_copy(name);
+    const bool may_change = here == 0 || (users_.is_claimed(name, here) && !is_inherited);
     if (const char* why = at_source != 0 && at_source != here && may_change
                               ? refusal_of(wanted, present)
                               : nullptr) {
       changes_.note(effects::kOmitted, "access", name, why);
-      return users_.skip(key);
+      return users_.skip(name);
     }
     // Passwords are salted, so an equal user is a copy too.
-    const bool is_old_copy = !may_change && (here == at_source || is_earlier_copy(name));
+    const bool is_old_copy = !may_change && (here == at_source || is_inherited);
     if (is_old_copy && !has_local_grant(name) && refusal_of(wanted, present) == nullptr)
-      return users_.adopt(key, here);
-    if (is_old_copy && here != at_source) {
+      return users_.adopt(name, here);
+    if (is_old_copy && here != at_source)
       changes_.note(
           effects::kOmitted, "access", name,
           "the source has changed or deleted these users, which remain here from an earlier link");
-      return users_.skip(key);
-    }
-    const ClaimVerdict verdict = users_.decide(key, at_source, here);
+    if (is_inherited) return users_.skip(name);
+    const ClaimVerdict verdict = users_.decide(name, at_source, here);
     if (verdict == ClaimVerdict::kChange)
       (at_source == 0 ? ended_logins_ : new_logins_).push_back({{replacement_of(present, wanted)}});
     if (verdict == ClaimVerdict::kEqual && at_source == 0 && here != 0)
-      changes_.note(effects::kDropped, "access", name,
-                    "only this cluster has these users, so delete any that the source has deleted");
+      note(name, "only this cluster has these users, so delete any that the source has deleted");
     if (verdict == ClaimVerdict::kLocal)
-      changes_.note(
-          effects::kDropped, "access", name,
-          "these users do not follow, because they were created, changed or deleted here");
+      note(name, "these users do not follow, because they were created, changed or deleted here");
   }
 
   /// The user has not changed since an earlier link copied it, with or without `--certificates`.
   bool is_earlier_copy(const std::string& name) const {
-    const auto claim = earlier_.users.find(claim_key(name));
-    const auto has_claimed_digest = [&](bool with_certificate) {
-      return claim->second.holds(digest_of_user(local_.user(name), with_certificate));
-    };
-    return claim != earlier_.users.end() && (has_claimed_digest(false) || has_claimed_digest(true));
+    const std::optional<Claim> claim = users_.find(name);
+    const security::User* user = local_.user(name);
+    return user != nullptr && claim && claim->is_inherited &&
+           (claim->holds(digest_of_user(user, false)) || claim->holds(digest_of_user(user, true)));
   }
 
   // Whoever controls the source could otherwise log in with rights that only this cluster gives.
@@ -271,7 +209,7 @@ class AccessFollower {
     for (auto acl = local_.acls().lower_bound(AclOrder::Key{user, {}, false, {}});
          acl != local_.acls().end() && acl->user == user; ++acl) {
       if (!acl->is_deny && !source_.acls().contains(*acl) &&
-          !acls_.is_claimed(claim_key(*acl), Claim::kPresent))
+          !acls_.is_claimed(acl->text(), Claim::kPresent))
         return true;
     }
     return false;
@@ -279,10 +217,9 @@ class AccessFollower {
 
   /// True if the quota must change.
   bool follow_quota(const std::string& name, uint64_t at_source, uint64_t here) {
-    const ClaimVerdict verdict = quotas_.decide(claim_key(name), at_source, here);
+    const ClaimVerdict verdict = quotas_.decide(name, at_source, here);
     if (verdict == ClaimVerdict::kLocal)
-      changes_.note(effects::kDropped, "access", name,
-                    "these quotas do not follow, because they were set or deleted here");
+      note(name, "these quotas do not follow, because they were set or deleted here");
     return verdict == ClaimVerdict::kChange;
   }
 
@@ -293,9 +230,8 @@ class AccessFollower {
     for (const std::string& user : keys_of_both(source_.quotas(), local_.quotas())) {
       const security::Quota *wanted = source_.quota(user), *present = local_.quota(user);
       if (!move_.config.security.is_on()) {
-        changes_.note(
-            effects::kDropped, "access", quoted(user),
-            "not copied, because this cluster has no security: the quotas of these users");
+        note(quoted(user),
+             "not copied, because this cluster has no security: the quotas of these users");
       } else if (follow_quota("user " + quoted(user), digest_of_quota(wanted),
                               digest_of_quota(present))) {
         if (wanted != nullptr) wanted_.add(*wanted);
@@ -318,11 +254,14 @@ class AccessFollower {
   StateChanges& changes_;
   const AccessTables& source_ = move_.image.access;
   const AccessTables& local_ = move_.catalog.access();
-  const LinkProgress& earlier_ = earlier_copies_from(move_.catalog, move_.link.row->cluster);
   AccessTables wanted_, present_;  ///< only what the link changes
-  ClaimPlan acls_{move_.catalog, *move_.link.row, &LinkProgress::acls};
-  ClaimPlan users_{move_.catalog, *move_.link.row, &LinkProgress::users};
-  ClaimPlan quotas_{move_.catalog, *move_.link.row, &LinkProgress::quotas};
+  ClaimPlan acls_{move_.catalog, move_.link.row->cluster, &SourceClaims::acls};
+  ClaimPlan users_{move_.catalog, move_.link.row->cluster, &SourceClaims::users};
+  ClaimPlan quotas_{move_.catalog, move_.link.row->cluster, &SourceClaims::quotas};
+  const MovedAccess moved_{
+      LinkOwners{move_.link.topics, {}, move_.link.groups, move_.link.own_groups}.completed(
+          move_.catalog),
+      local_, [this](const security::Acl& acl) { return acls_.find(acl.text()).has_value(); }};
   std::vector<wire::ChangeAccess> ended_logins_, new_logins_;
   std::vector<wire::ChangeConfigs> client_quotas_;
 };
@@ -333,30 +272,44 @@ void follow_access(const StateMove& move, StateChanges& changes) {
   AccessFollower(move, changes).run();
 }
 
-std::vector<wire::ChangeConfigs> plan_reversed_claims(const StateImage& image,
-                                                      const Catalog& catalog, const LinkRow& link) {
-  const auto copied = [&](ClaimsOfLink kind) {
-    Claims all;
-    for (const auto& [name, progress] : image.configs.tables().link_progress) {
-      for (const auto& [key, claim] : progress.*kind) {
-        if (claim.applied != Claim::kLocal && claim.applied != 0) all[key] = {claim.applied};
+std::set<std::string> kept_grants(const Catalog& catalog, const LinkRow& link, LinkOwners owners) {
+  const ClaimPlan claims(catalog, link.cluster, &SourceClaims::acls);
+  const auto is_copy = [&](const security::Acl& acl) {
+    return claims.find(acl.text()).has_value();
+  };
+  const MovedAccess moved(std::move(owners), catalog.access(), is_copy);
+  std::set<std::string> kept;
+  for (const security::Acl& acl : catalog.access().acls()) {
+    if (!acl.is_deny && is_copy(acl) &&
+        (moved.is_of_own_resource(acl) || moved.concerns_moved_client(acl)))
+      kept.insert(acl.text());
+  }
+  return kept;
+}
+
+std::vector<wire::ChangeLink> plan_reversed_claims(const StateImage& image, const Catalog& catalog,
+                                                   const LinkRow& link) {
+  const SourceClaims& present = catalog.links().claims_of(link.cluster);
+  SourceClaims wanted = present;
+  wanted.cluster = link.cluster;
+  const auto replace = [](Claims& claims, const std::string& name, const Claim& claim) {
+    claims.erase(hashed_claim_key(name));
+    claims[name] = claim;
+  };
+  for (const auto& [is_copied, kind] : {std::pair(link.copies_acls, &SourceClaims::acls),
+                                        std::pair(link.copies_users, &SourceClaims::users),
+                                        std::pair(link.copies_quotas, &SourceClaims::quotas)}) {
+    for (const auto& [cluster, theirs] : image.links.claims) {
+      for (const auto& [name, claim] : theirs.*kind) {
+        if (is_copied && claim.applied != Claim::kLocal && claim.applied != 0)
+          replace(wanted.*kind, name, {claim.applied});
       }
     }
-    return all;
-  };
-  std::vector<wire::ChangeConfigs> changes;
-  if (link.copies_acls) {
-    Claims acls = copied(&LinkProgress::acls);
-    for (const security::Acl& acl : image.access.acls()) {
-      if (catalog.access().acls().contains(acl)) acls[claim_key(acl)] = {};
-    }
-    changes.push_back(plan_claims(link.name, &LinkProgress::acls, acls, {}));
   }
-  for (const auto& [is_copied, kind] : {std::pair(link.copies_users, &LinkProgress::users),
-                                        std::pair(link.copies_quotas, &LinkProgress::quotas)}) {
-    if (is_copied) changes.push_back(plan_claims(link.name, kind, copied(kind), {}));
+  for (const security::Acl& acl : image.access.acls()) {
+    if (catalog.access().acls().contains(acl)) replace(wanted.acls, acl.text(), {});
   }
-  return changes;
+  return plan_claims(wanted, present);
 }
 
 }  // namespace strandlog::broker

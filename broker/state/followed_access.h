@@ -10,7 +10,9 @@ void follow_access(const StateMove& move, StateChanges& changes);
 
 /// For a new link that reverses an earlier one, whose claims the image has. The new link claims
 /// what that one has copied, and the ACLs that both clusters have, so that revocations come back.
-std::vector<wire::ChangeConfigs> plan_reversed_claims(const StateImage& image,
-                                                      const Catalog& catalog, const LinkRow& link);
+std::vector<wire::ChangeLink> plan_reversed_claims(const StateImage& image, const Catalog& catalog,
+                                                   const LinkRow& link);
+/// The copied grants that the source can no longer revoke once topics and groups have these owners.
+std::set<std::string> kept_grants(const Catalog& catalog, const LinkRow& link, LinkOwners owners);
 
 }  // namespace strandlog::broker

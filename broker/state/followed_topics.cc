@@ -1,15 +1,13 @@
 #include "broker/state/followed_topics.h"
 
+#include <format>
+
 #include "broker/catalog/backup_rows.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/common/topic_config_table.h"
 
 namespace strandlog::broker {
 namespace {
-
-std::string inherited_entry(const std::string& name, const std::string& value) {
-  return name + "=" + value + ";";
-}
 
 SettingMap topic_defaults(const StateMove& move) {
   SettingMap defaults = move.catalog.configs().with_defaults({}, move.config.id);
@@ -21,17 +19,32 @@ SettingMap topic_defaults(const StateMove& move) {
   return defaults;
 }
 
+// The way back from a failover deletes a topic to copy it again.
+SettingMap choices_of_deleted_topic(const Catalog& catalog, const std::string& name) {
+  const CatalogTopic* last = nullptr;
+  for (const auto& [id, topic] : catalog.deleted_topics()) {
+    if (topic.name == name && (last == nullptr || topic.deletion > last->deletion)) last = &topic;
+  }
+  SettingMap choices = last != nullptr ? last->settings : SettingMap();
+  std::erase_if(choices, [](const auto& one) { return !is_local_choice(one.first); });
+  return choices;
+}
+
 void follow_topic(const StateMove& move, const store::TopicPoint& source,
                   const SettingMap& defaults, StateChanges& changes) {
   SettingMap wanted = source.settings;
   std::string pinned;
   for (const auto& [name, value] : source.retention) {
-    if (defaults.at(name) != value && wanted.emplace(name, value).second)
-      pinned += inherited_entry(name, value);
+    if (defaults.at(name) == value || !wanted.emplace(name, value).second) continue;
+    pinned += inherited_entry(name, value);
+    changes.note(effects::kDropped, "config",
+                 std::format("{}={} (here {})", name, value, defaults.at(name)),
+                 "the copies keep these defaults of the source, but new topics get this cluster's");
   }
   const auto partitions = static_cast<uint32_t>(source.partitions.size());
   const CatalogTopic* copy = move.catalog.topic_named(source.name);
   if (copy == nullptr) {
+    wanted.merge(choices_of_deleted_topic(move.catalog, source.name));
     changes.commands.emplace_back(wire::CreateTopicRequest{
         source.name, partitions, move.link.row->replication, std::move(wanted)});
     return;
@@ -71,11 +84,6 @@ void follow_log_starts(const StateMove& move, StateChanges& changes) {
     }
   }
   if (!request.items.empty()) changes.commands.emplace_back(std::move(request));
-}
-
-bool lists_inherited(const std::string& configs, const std::string& name,
-                     const std::string& value) {
-  return (";" + configs).find(";" + inherited_entry(name, value)) != std::string::npos;
 }
 
 }  // namespace strandlog::broker

@@ -11,7 +11,4 @@ void follow_topic_configs(const StateMove& move, StateChanges& changes);
 /// Only for the partitions whose `deleted_below` is set.
 void follow_log_starts(const StateMove& move, StateChanges& changes);
 
-/// Whether `configs`, as inherited_configs() returns them, have this value.
-bool lists_inherited(const std::string& configs, const std::string& name, const std::string& value);
-
 }  // namespace strandlog::broker

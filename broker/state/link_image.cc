@@ -32,15 +32,12 @@ void capture_linked_queues(const Catalog& catalog, const LinkImageScope& scope, 
 
 // The digest of a user would allow offline guessing, like its password verifier.
 void capture_claims(const Catalog& catalog, const LinkImageScope& scope, StateImage& image) {
-  for (const auto& [name, link] : links_of(catalog)) {
-    if (scope.claims_of_cluster.empty() || link.cluster != scope.claims_of_cluster) continue;
-    const LinkProgress& progress = progress_of_link(catalog, name);
-    image.configs.apply(plan_claims(name, &LinkProgress::acls, progress.acls, {}));
-    if (scope.has_users)
-      image.configs.apply(plan_claims(name, &LinkProgress::users, progress.users, {}));
-    if (scope.has_quotas)
-      image.configs.apply(plan_claims(name, &LinkProgress::quotas, progress.quotas, {}));
-  }
+  SourceClaims claims = catalog.links().claims_of(scope.claims_of_cluster);
+  if (!scope.has_users) claims.users.clear();
+  if (!scope.has_quotas) claims.quotas.clear();
+  if (!scope.claims_of_cluster.empty() && !claims.empty())
+    image.links.claims[claims.cluster] = claims;
+  image.has_typed_links = scope.takes_typed_links;
 }
 
 }  // namespace
@@ -72,6 +69,7 @@ Result<void> add_link_image(std::string_view page, StateImage& image) {
   for (const auto& [entity, values] : more.configs.rows()) image.configs.apply({entity, values});
   for (const auto& [name, user] : more.access.users()) image.access.add(user);
   for (const auto& [name, quota] : more.access.quotas()) image.access.add(quota);
+  image.links.claims.merge(more.links.claims);
   std::map<TopicId, size_t> places;
   for (size_t i = 0; i < image.topics.size(); ++i) places[image.topics[i].id] = i;
   for (store::TopicPoint& topic : more.topics) {

@@ -14,6 +14,7 @@ struct LinkImageScope {
   bool has_quotas = false;
   /// The links from the cluster with this ID tell which ACLs, users and quotas they have copied.
   std::string claims_of_cluster = {};
+  bool takes_typed_links = false;
 };
 
 /// Its topics have no configs or partitions, and the leaders add the jobs.

@@ -169,22 +169,20 @@ class RecoveryEffects {
     return facts_.takes_catalog ? facts_.image->configs : catalog_.configs();
   }
 
-  const StateTables& link_tables() const {
+  const LinkTables& link_tables() const {
     const bool takes_links = facts_.takes_catalog && facts_.image->is_complete;
-    return (takes_links ? configs() : catalog_.configs()).tables();
+    return takes_links ? facts_.image->links : catalog_.links();
   }
 
   /// The link that copies it after the recovery. The survivor may have missed a promotion.
   const LinkRow* remaining_link_of(const CatalogTopic& topic) const {
     const LinkRow* link = copying_link_of(catalog_, topic);
     if (link == nullptr) return nullptr;
-    const StateTables& tables = link_tables();
-    const auto row = tables.links.find(link->name);
-    const auto progress = tables.link_progress.find(link->name);
-    const bool is_promoted =
-        progress != tables.link_progress.end() && progress->second.topics.contains(topic.name);
+    const LinkTables& tables = link_tables();
+    const auto row = tables.rows.find(link->name);
+    const bool is_promoted = tables.progress_of(link->name).topics.contains(topic.name);
     const bool copies =
-        row != tables.links.end() && row->second.id == link->id && row->second.is_copying();
+        row != tables.rows.end() && row->second.id == link->id && row->second.is_copying();
     return copies && !is_promoted ? link : nullptr;
   }
 
@@ -223,7 +221,8 @@ class RecoveryEffects {
       const bool takes_configs = facts_.takes_catalog && archived_.contains(id);
       SettingMap settings = takes_configs ? archived_.at(id)->settings : topic.settings;
       if (is_linked(topic)) settings[kLinkId] = topic.settings.at(kLinkId);
-      const auto check = RetentionCheck::of(id, settings, configs(), config_, now_ms_);
+      const auto check =
+          RetentionCheck::of(id, settings, configs(), link_tables(), config_, now_ms_);
       std::string limit;
       bool is_held = false;
       for_each_partition(topic, [&](const wire::TopicPartition& where) {
@@ -267,7 +266,7 @@ class RecoveryEffects {
       plan_.note(effects::kStale, "access", "",
                  "users, passwords, keys and ACLs that were revoked after " + since() +
                      " may return: revoke them again");
-    for (const auto& [name, link] : link_tables().links) {
+    for (const auto& [name, link] : link_tables().rows) {
       if (link.is_copying() && find_link(catalog_, name) != nullptr)
         plan_.note(effects::kStale, "link", name,
                    "it copies again, even if it has ended since, and stops for topics that differ "

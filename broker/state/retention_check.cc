@@ -7,13 +7,13 @@
 namespace strandlog::broker {
 
 RetentionCheck RetentionCheck::of(const TopicId& topic, const SettingMap& settings,
-                                  const DynamicConfigs& configs, const BrokerConfig& config,
-                                  int64_t now_ms) {
+                                  const DynamicConfigs& configs, const LinkTables& links,
+                                  const BrokerConfig& config, int64_t now_ms) {
   const SettingMap all = configs.with_defaults(settings, config.id);
   const CleanupPolicy policy = cleanup_policy_of(all);
   const StateTables& tables = configs.tables();
   const bool is_copy =
-      settings.contains(kLinkId) && std::ranges::any_of(tables.links, [&](const auto& one) {
+      settings.contains(kLinkId) && std::ranges::any_of(links.rows, [&](const auto& one) {
         return one.second.is_copying() && one.second.id == settings.at(kLinkId);
       });
   if (is_copy) return {};

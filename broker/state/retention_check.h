@@ -16,8 +16,8 @@ struct RetentionCheck {
 
   /// `settings` are the topic's own.
   static RetentionCheck of(const TopicId& topic, const SettingMap& settings,
-                           const DynamicConfigs& configs, const BrokerConfig& config,
-                           int64_t now_ms);
+                           const DynamicConfigs& configs, const LinkTables& links,
+                           const BrokerConfig& config, int64_t now_ms);
 
   /// The log has what this retention would have deleted before the loss. That is evidence of a
   /// newer config. It allows for replicas that end their segments at different places.

@@ -22,7 +22,7 @@ void recover_rows(const StateMove& move, const RowFilter& choose, StateChanges& 
 
 void note_dropped_links(const StateMove& move, const std::set<std::string>& kept,
                         StateChanges& changes) {
-  for (const auto& [name, link] : move.image.configs.tables().links) {
+  for (const auto& [name, link] : move.image.links.rows) {
     if (link.is_copying() && !kept.contains(name))
       changes.note(effects::kDropped, "link", name,
                    "it is dropped, and its topics come back as writable ones");
@@ -75,12 +75,13 @@ void recover_broker_configs(const StateMove& move, StateChanges& changes) {
 }
 
 void capture_links(const StateSource& source, StateImage& image) {
-  capture_rows(source, RowClass::kLinks, image);
+  image.links = source.catalog.links();
+  image.has_typed_links = source.catalog.feature_level() >= kLevelTypedLinks;
 }
 
 std::set<std::string> surviving_links(const StateMove& move) {
   std::set<std::string> names;
-  for (const auto& [name, link] : move.image.configs.tables().links) {
+  for (const auto& [name, link] : move.image.links.rows) {
     const LinkRow* present = find_link(move.catalog, name);
     if (present != nullptr && present->id == link.id) names.insert(name);
   }
@@ -98,14 +99,12 @@ void recover_links(const StateMove& move, StateChanges& changes) {
   const std::set<std::string> shared = surviving_links(move);
   note_dropped_links(move, shared, changes);
   for (const auto& [name, link] : links_of(move.catalog)) {
-    if (!shared.contains(name)) changes.add_all(plan_link_removal(move.catalog, name));
+    transition::Recover next;
+    if (shared.contains(name))
+      next.link = {move.image.links.rows.at(name), move.image.links.progress_of(name)};
+    if (next.link != wire::StoredLink{link, progress_of_link(move.catalog, name)})
+      changes.commands.emplace_back(wire::ChangeLink{name, link.id, std::move(next)});
   }
-  recover_rows(
-      move,
-      [&](const wire::ConfigEntity& entity) {
-        return class_of(entity) == RowClass::kLinks && shared.contains(link_of_row(entity));
-      },
-      changes);
 }
 
 void capture_adoptions(const StateSource& source, StateImage& image) {

@@ -22,6 +22,8 @@ struct StateImage {
   DynamicConfigs configs = {};
   AccessTables access = {};
   GroupOffsets offsets = {};
+  LinkTables links = {};
+  bool has_typed_links = false;  ///< otherwise to_point() writes them as the rows of level 23
 
   /// kUnsupported for an unknown kind of state.
   static Result<StateImage> of(const store::RestorePoint& point, const store::PointName& name);

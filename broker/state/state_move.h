@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/common/config.h"
+#include "broker/state/moved_access.h"
 #include "broker/state/state_image.h"
 
 namespace strandlog::broker {
@@ -55,6 +56,7 @@ struct LinkScope {
   std::set<std::string> topics = {};
   std::set<std::string> groups = {};         ///< and queues
   std::set<std::string> queue_configs = {};  ///< the queues whose configs the image has
+  GroupTopics own_groups = {};  ///< those that were promoted, or read only this cluster's topics
 };
 
 struct StateMove {

@@ -87,7 +87,7 @@ TEST(LinkAccess, AnotherLinkLeavesTheAclsOfAPromotedTopicAlone) {
   EXPECT_FALSE(has_acl(story.west, everything)) << "it covers a topic that follows";
 }
 
-TEST(LinkAccess, AGrantThatADeletedLinkHasCopiedRaisesAConditionWhenTheSourceRevokesIt) {
+TEST(LinkAccess, AGrantThatADeletedLinkHasCopiedGoesWhenTheSourceRevokesIt) {
   const security::Acl acl = grant_on("plain");
   SecureLink story({acl});
   story.reach(story.west, LinkAction::kFailOver, "failed-over");
@@ -99,13 +99,27 @@ TEST(LinkAccess, AGrantThatADeletedLinkHasCopiedRaisesAConditionWhenTheSourceRev
 
   story.ask(story.west, {.action = LinkAction::kCreate, .copies_acls = true});
   story.settle();
-  story.expect_reason(story.west, "remain here from an earlier link: " + acl.text());
-  EXPECT_TRUE(has_acl(story.west, acl));
-
-  change_access(story.west, {.removed_acls = {acl}});
-  story.west.run_ms(60'000);
+  story.expect(!has_acl(story.west, acl), "a revoked grant remains");
   story.west.expect_healthy();
   EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
+TEST(LinkAccess, APromotionListsAndKeepsTheGrantsThatItsGroupNeeds) {
+  const security::Acl on_topic = grant_on("plain"), unneeded = grant_on("keyed");
+  const security::Acl on_group{.user = "app", .resource = security::Resource::kGroup, .name = "g"};
+  SecureLink story({on_topic, on_group, unneeded});
+  ASSERT_TRUE(story.east.admin().set_offsets("g", {{{"plain", 0}, 1}}).ok());
+  const auto promoted =
+      story.repeat(story.west, {.action = LinkAction::kPromote, .promoted_groups = {"g"}},
+                   [](const auto& link) { return link.waits.empty(); });
+  EXPECT_THAT(promoted.notes, has_line(on_topic.text()));
+  EXPECT_THAT(promoted.notes, testing::Not(has_line(unneeded.text())));
+
+  change_access(story.east, {.removed_acls = {on_topic, on_group, unneeded}});
+  story.restart_copy();
+  story.settle();
+  EXPECT_TRUE(has_acl(story.west, on_topic) && has_acl(story.west, on_group));
+  EXPECT_FALSE(has_acl(story.west, unneeded));
 }
 
 TEST(LinkAccess, AReversalBringsBackTheRevocationsOfBothClusters) {
@@ -209,7 +223,7 @@ TEST(LinkAccess, ARevokedGrantOnAPromotedGroupStaysRevokedAfterItsLinkIsDeleted)
   story.settle();
 
   EXPECT_FALSE(has_acl(story.west, acl));
-  EXPECT_THAT(story.ask(story.west, {}).notes, has_line("this cluster owns these groups"));
+  EXPECT_THAT(story.ask(story.west, {}).notes, has_line("this cluster owns what they cover"));
 }
 
 }  // namespace

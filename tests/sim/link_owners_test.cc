@@ -78,10 +78,56 @@ TEST(LinkOwners, AQueueWaitsForTheRecordsThatItsJobsMayHaveWritten) {
   EXPECT_THAT(work_queue(story, story.east), testing::ElementsAre("first", "bad"));
   story.west.run_ms(80'000);
 
-  story.expect_reason(story.west, "the queues have an old state");
+  story.expect_reason(story.west, "follow only once topic letters has caught up");
   EXPECT_THAT(story.reach(story.west, LinkAction::kFailOver, "failed-over").notes,
-              has_line("until topic letters has caught up"));
+              has_line("once topic letters has caught up"));
   EXPECT_THAT(work_queue(story, story.west), testing::ElementsAre("first", "bad"));
+}
+
+TEST(LinkOwners, AQueueWhoseNameIsTakenHereIsNotCopied) {
+  SmallLink story;
+  ASSERT_TRUE(story.west.admin().create_topic({"own", 1, 0, {}}).ok());
+  ASSERT_TRUE(story.west.admin().create_queue({"q", {"own"}}).ok());
+  create_queue(story);
+  story.expect_reason(story.west, "queue q is not copied, because a queue that reads topic own");
+  EXPECT_THAT(broker::topics_of_queue(catalog_of(story.west), "q"), testing::ElementsAre("own"));
+
+  story.reach(story.west, LinkAction::kFailOver, "failed-over");
+  for (const char* topic : {"plain", "keyed", "letters"})
+    ASSERT_TRUE(story.west.admin().delete_topic(topic).ok());
+  story.reach(story.west, LinkAction::kDelete, "failed-over");
+  const auto plan = story.ask(story.west, {LinkAction::kCreate});
+  EXPECT_EQ(plan.state, "planned");
+  EXPECT_THAT(plan.problems, has_line("queue q is not copied"));
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
+TEST(LinkOwners, AQueueRefusesLocalChangesUntilItMovesAndThenKeepsItsJobs) {
+  SmallLink story(create_queue);
+  story.settle();
+  const auto succeeds = [&](const wire::RequestBody& request) {
+    return !story.west.port().ask_any(request, 5000, 5000).failure;
+  };
+  const wire::ChangeConfigs pause{{wire::ConfigEntity::Kind::kGroup, "q"},
+                                  {{wire::kQueuePaused, "false"}}};
+  const wire::TopicPartition where{catalog_of(story.west).topic_named("plain")->id, 0};
+  EXPECT_FALSE(succeeds(pause));
+  EXPECT_FALSE(succeeds(wire::QueueOffsetsRequest{
+      .queue = "q", .items = {{where}}, .action = wire::QueueOffsetsRequest::Action::kPurge}));
+  EXPECT_FALSE(story.west.admin().delete_queue("q").ok());
+
+  story.repeat(story.west, {.action = LinkAction::kPromote, .promoted_groups = {"q"}},
+               [](const auto& link) { return link.waits.empty(); });
+  EXPECT_TRUE(succeeds(pause));
+  ASSERT_TRUE(story.east.admin().delete_queue("q").ok());
+  story.trim_source(1);
+  story.settle();
+  EXPECT_THAT(story.ask(story.west, {}).notes, has_line("records that the source has deleted: q"));
+  story.expect(work_queue(story, story.west) == std::vector<std::string>{"first"},
+               "a queue that has moved has lost its job");
+  story.settle();
+  EXPECT_EQ(story.west.admin().describe_topic("plain").value().partitions.at(0).start, 1);
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
 TEST(LinkOwners, ALocalWorkerEndsTheLinksHoldOnAQueue) {
@@ -303,8 +349,9 @@ TEST(LinkOwners, ThePromotionOfAQueueNamesItsReadOnlyDeadLetterTopic) {
   }
 }
 
-TEST(LinkOwners, ALongTransactionInAnotherTopicDoesNotHoldAQueueBack) {
-  SmallLink story;
+TEST(LinkOwners, ALongTransactionInAnotherTopicHoldsAQueueBack) {
+  SmallLink story(create_queue);
+  story.settle();
   ClientProcess writer(story.east, story.dice.fork(), 100);
   writer.start([](ClientProcess& self) {
     auto producer = self.client.producer({.transactional_id = "open"}).value();
@@ -313,14 +360,13 @@ TEST(LinkOwners, ALongTransactionInAnotherTopicDoesNotHoldAQueueBack) {
     self.runtime->pause(50'000);
   });
   story.east.run_ms(2000);
-  create_queue(story);
   EXPECT_THAT(work_queue(story, story.east), testing::ElementsAre("first"));
   story.append({"a"});
-  story.west.run_ms(20'000);
+  story.west.run_ms(25'000);
 
   EXPECT_THAT(story.reach(story.west, LinkAction::kFailOver, "failed-over").notes,
-              has_line("behind the open transactions of these topics: keyed"));
-  EXPECT_THAT(work_queue(story, story.west), testing::ElementsAre("a"));
+              has_line("topic keyed has the records behind an open transaction"));
+  EXPECT_THAT(work_queue(story, story.west), testing::ElementsAre("first", "a"));
   story.east.run_ms(50'000);
 }
 

@@ -6,8 +6,8 @@
 #include <random>
 
 #include "broker/catalog/link_rows.h"
+#include "broker/catalog/old_link_rows.h"
 #include "broker/state/access_state.h"
-#include "broker/state/earlier_copies.h"
 #include "broker/state/state_kinds.h"
 
 namespace strandlog::broker {
@@ -17,9 +17,11 @@ class LinkedAccess {
  public:
   LinkedAccess() {
     CatalogState state;
+    state.feature_level = kLevelTypedLinks;
     catalog_ = Catalog::from(state).value();
     config.security.mode = SecurityMode::kRequired;
-    for (const LinkRow& link : links_) apply(link.change());
+    for (const LinkRow& link : links_)
+      apply(wire::ChangeLink{link.name, "", transition::Begin{link}});
   }
 
   void change_source(const wire::ChangeAccess& change) { image_.access.apply(change, unused_); }
@@ -34,6 +36,7 @@ class LinkedAccess {
     StateChanges changes;
     LinkScope scope{&links_.at(link), true, true, true};
     scope.topics = {"t"};
+    scope.own_groups = own_groups;
     follow_access({Move::kLink, image_, catalog_, config, 0, {}, std::move(scope)}, changes);
     noted.clear();
     reported.clear();
@@ -42,26 +45,29 @@ class LinkedAccess {
     return run(changes, max_commands);
   }
 
-  /// Link 0 is deleted, and created again.
+  /// The links are deleted, and created again.
   void replace_link() {
-    StateChanges changes;
-    changes.add_all(plan_earlier_copies(catalog_, here(), catalog_.configs().tables(), {"a"}));
-    changes.add_all(plan_link_reset(catalog_, "a"));
-    run(changes);
+    for (const LinkRow& link : links_)
+      apply(wire::ChangeLink{link.name, link.id, transition::Remove{}});
+    for (const LinkRow& link : links_)
+      apply(wire::ChangeLink{link.name, "", transition::Begin{link}});
   }
 
   /// An empty cluster restores this one, and gets its links again.
   void restore() {
-    const StateImage image = capture_state({catalog_, config});
+    StateImage image = capture_state({catalog_, config});
+    const StateImage links{.links = image.links, .has_typed_links = image.has_typed_links};
+    image.links = StateImage::of(links.to_point(), {}).value().links;
     catalog_ = LinkedAccess().catalog_;
     StateChanges changes;
     restore_access({Move::kClusterRestore, image, catalog_, config}, changes);
     run(changes);
   }
 
-  const LinkProgress& earlier_copies() const { return earlier_copies_from(catalog_, "c"); }
+  const SourceClaims& claims() const { return catalog_.links().claims_of("c"); }
 
   BrokerConfig config;
+  GroupTopics own_groups;
   std::set<std::string> noted;     ///< the ACLs and users that the last round has only named
   std::set<std::string> reported;  ///< those for which it raises a condition
 
@@ -71,7 +77,7 @@ class LinkedAccess {
       if (const auto* access = std::get_if<wire::AlterAccessRequest>(&changes.commands[i])) {
         apply(access->change);
       } else {
-        apply(std::get<wire::ChangeConfigs>(changes.commands[i]));
+        apply(std::get<wire::ChangeLink>(changes.commands[i]));
       }
     }
     return changes.commands.size();
@@ -191,37 +197,89 @@ TEST(FollowedAccess, NamesTheLoginsAndGrantsThatTheSourceLacks) {
   }
 }
 
+TEST(FollowedAccess, AGroupThatHasAlwaysBeenHereKeepsNoUserFromFollowing) {
+  LinkedAccess link;
+  const security::Acl on_group{.user = "u", .resource = security::Resource::kGroup, .name = "g"};
+  link.change_source({{password_of("u", 1)}, {on_group}});
+  link.run_round();
+  link.own_groups = {{"g", {"scratch"}}};
+
+  link.change_source({{password_of("u", 2)}});
+  link.run_round();
+
+  EXPECT_EQ(*link.here().user("u"), password_of("u", 2).added);
+}
+
+TEST(FollowedAccess, AClaimOfLevel23GetsItsNameAndKeepsItsMeaning) {
+  LinkedAccess link;
+  const security::Acl kept{.user = "kept", .name = "t"}, revoked{.user = "revoked", .name = "t"};
+  link.change_source({.added_acls = {kept, revoked}});
+  link.apply(wire::ChangeAccess{.added_acls = {kept}});
+  link.apply(wire::ChangeLink{
+      "", "",
+      transition::ChangeClaims{
+          {"c", {{hashed_claim_key(kept.text()), {}}, {hashed_claim_key(revoked.text()), {}}}}}});
+
+  link.run_round();
+
+  EXPECT_EQ(link.claims().acls, (Claims{{kept.text(), {}}, {revoked.text(), {}}}));
+  EXPECT_FALSE(link.here().acls().contains(revoked));
+}
+
 /// Each ends the link in another way, and keeps what it has copied.
 class AfterAnEarlierLink : public testing::TestWithParam<void (*)(LinkedAccess&)> {};
 
-TEST_P(AfterAnEarlierLink, ARevokedGrantIsReportedUntilItIsDeletedHere) {
+TEST_P(AfterAnEarlierLink, ARevocationOnEitherSideStillCounts) {
   LinkedAccess link;
-  const security::Acl before{.user = "before", .name = "t"}, after{.user = "after", .name = "t"};
+  const security::Acl there{.user = "there", .name = "t"}, here{.user = "here", .name = "t"};
   const security::Acl own{.user = "own", .name = "t"};
   const security::Acl of_cluster{
       .user = "operator", .resource = security::Resource::kCluster, .name = "kafka-cluster"};
-  const security::Acl of_moved_group{
-      .user = "moved", .resource = security::Resource::kGroup, .name = "g"};
   link.apply(wire::ChangeAccess{.added_acls = {own}});
-  link.change_source({.added_acls = {before, after, own, of_cluster, of_moved_group}});
+  link.change_source({.added_acls = {there, here, own, of_cluster}});
   link.run_round();
+  link.apply(wire::ChangeAccess{.removed_acls = {here}});
   GetParam()(link);
 
-  link.change_source({.removed_acls = {before, own, of_cluster, of_moved_group}});
+  link.change_source({.removed_acls = {there, own, of_cluster}});
   link.run_round();
-  EXPECT_EQ(link.reported, (std::set{before.text(), of_cluster.text()}));
-  EXPECT_EQ(link.noted, std::set{own.text()});
-  link.change_source({.removed_acls = {after}});
-  link.run_round();
-  EXPECT_EQ(link.reported, (std::set{before.text(), after.text(), of_cluster.text()}));
-  EXPECT_EQ(link.here().acls().size(), 5U);
 
-  link.apply(wire::ChangeAccess{.removed_acls = {before, after, of_cluster, of_moved_group}});
+  EXPECT_EQ(link.here().acls().size(), 1U);
+  EXPECT_TRUE(link.here().acls().contains(own));
+  EXPECT_EQ(link.noted, (std::set{own.text(), here.text()}));
+  EXPECT_EQ(link.claims().acls.size(), 1U);
+  EXPECT_TRUE(link.claims().acls.contains(here.text()));
+}
+
+TEST_P(AfterAnEarlierLink, AGroupThatHasMovedKeepsItsUserAndTheGrantsThatItNeeds) {
+  using enum security::Operation;
+  LinkedAccess link;
+  const security::Acl on_group{
+      .user = "moved", .resource = security::Resource::kGroup, .name = "g", .operation = kRead};
+  const security::Acl reads{.user = "moved", .name = "t", .operation = kRead};
+  const security::Acl writes{.user = "moved", .name = "t", .operation = kWrite};
+  const security::Acl of_other{.user = "other", .name = "t", .operation = kRead};
+  link.change_source({{password_of("moved", 1)}, {on_group, reads, writes, of_other}});
   link.run_round();
-  EXPECT_EQ(link.earlier_copies(), LinkProgress{});
-  link.apply(wire::ChangeAccess{.added_acls = {before}});
-  link.run_round();
-  EXPECT_TRUE(link.reported.empty()) << "it is this cluster's own now";
+  GetParam()(link);
+  link.own_groups = {{"g", {"t"}}};
+  link.apply(
+      wire::ChangeLink{"a", "1", transition::Take{{}, {{"g", {MovedGroup::Reason::kPromoted}}}}});
+
+  security::Acl fence = reads;
+  fence.is_deny = true;
+  link.change_source({{{wire::UserChange::Action::kDelete, {"moved"}}}, {}, {of_other}});
+  link.change_source({.added_acls = {fence}});
+  for (int round = 0; round < 2; ++round) link.run_round();
+  EXPECT_EQ(link.here().acls().size(), 2U);
+  EXPECT_TRUE(link.here().acls().contains(on_group) && link.here().acls().contains(reads));
+  EXPECT_NE(link.here().user("moved"), nullptr);
+
+  link.own_groups.clear();  // as after a rehearsal, whose link and topics are deleted
+  link.replace_link();
+  for (int round = 0; round < 3; ++round) link.run_round();
+  EXPECT_EQ(link.here().acls(), link.there().acls());
+  EXPECT_EQ(link.here().user("moved"), nullptr);
 }
 
 TEST_P(AfterAnEarlierLink, AUserFollowsOrIsReportedUnlessItWasChangedHere) {
