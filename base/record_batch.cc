@@ -518,12 +518,17 @@ std::vector<uint8_t> restamped(ByteView batch, const ProducerStamp& producer) {
   return out;
 }
 
-std::vector<uint8_t> without_producer(ByteView batch) {
+std::vector<uint8_t> without_producer(ByteView batch, std::optional<int64_t> producer) {
   std::vector<uint8_t> out(batch.begin(), batch.end());
   const auto attributes = load_be<uint16_t>(out.data() + kAtAttributes);
   store_be(out.data() + kAtAttributes,
-           static_cast<uint16_t>(attributes & ~BatchHeader::kTransactional));
+           static_cast<uint16_t>(producer ? attributes | BatchHeader::kTransactional
+                                          : attributes & ~BatchHeader::kTransactional));
   std::fill(out.begin() + kAtProducerId, out.begin() + kAtRecordCount, 0xff);
+  if (producer) {
+    store_be(out.data() + kAtProducerId, static_cast<uint64_t>(*producer));
+    store_be(out.data() + kAtProducerId + sizeof(uint64_t), uint16_t{0});  // the epoch
+  }
   store_be<uint32_t>(out.data() + kAtCrc, crc32c(ByteView(out).subspan(kBatchCrcBegin)));
   return out;
 }

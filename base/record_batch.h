@@ -132,8 +132,9 @@ struct ProducerStamp {
 /// The same batch of another producer, or at another place of its sequence. Needs a whole header.
 std::vector<uint8_t> restamped(ByteView batch, const ProducerStamp& producer);
 
-/// The same batch without a producer, and outside any transaction. Needs a whole header.
-std::vector<uint8_t> without_producer(ByteView batch);
+/// The same batch without sequence numbers, in a transaction of `producer` or outside any. Needs a
+/// whole header.
+std::vector<uint8_t> without_producer(ByteView batch, std::optional<int64_t> producer = {});
 /// kCorruptBatch unless the CRC of a whole batch is the one in its header.
 Result<void> check_batch_crc(const BatchHeader& header, ByteView batch);
 

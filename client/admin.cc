@@ -363,6 +363,16 @@ Result<LinkDescription> Admin::fail_over_link(const std::string& name, bool dry_
   return AdminCore(impl_->runtime, timeouts(impl_->config))
       .link({LinkAction::kFailOver, name, dry_run});
 }
+Result<LinkDescription> Admin::fail_over_topics(const std::string& name,
+                                                const std::vector<std::string>& topics,
+                                                bool dry_run) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .link({.action = LinkAction::kFailOverTopics,
+             .name = name,
+             .dry_run = dry_run,
+             .promoted_topics = topics});
+}
 Result<void> Admin::delete_link(const std::string& name) {
   if (const auto refusal = refuse_change(*impl_)) return *refusal;
   const auto done =

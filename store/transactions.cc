@@ -56,6 +56,12 @@ void TransactionTable::add(const EntryHeader& header, ByteView body) {
       opened ? opened.mapped() : Transaction{marker->producer, marker->epoch, {}, {}};
   ended.marker_index = header.index;
   ended.marker_offset = header.base_offset;
+  if (marker->rest && marker->commits) {
+    open_[marker->producer] = {marker->producer, marker->epoch, marker->rest->index,
+                               marker->rest->offset};
+  } else if (marker->rest) {
+    ended.first_offset = marker->rest->offset;  // a restore has not replayed the earlier markers
+  }
   if (opened && !marker->commits && !is_mutant(Mutant::kAbortedNotListed)) add_aborted(ended);
   ended.serial = marker->serial;
   set_ended(ended);

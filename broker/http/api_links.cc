@@ -19,6 +19,7 @@ Result<Json> describe_links(ClusterReader& cluster, const std::string& name) {
     Json& shown = links.emplace_back();
     add_link_identity(shown, link);
     shown["groups"] = link.groups;
+    shown["progress_age_ms"] = link.progress_age_ms < 0 ? Json() : Json(link.progress_age_ms);
     add_link_findings(shown, link);
     add_progress(shown, link.total);
     if (!name.empty()) shown["topics"] = Json::array();

@@ -19,35 +19,6 @@ Result<void> check_has_security(const SyncRound& round) {
   return Error{Code::kConflict, "this cluster has no security"};
 }
 
-bool covers_any(const security::Acl& acl, const std::set<std::string>& names) {
-  const auto next = names.lower_bound(acl.name);
-  return next != names.end() && (acl.is_prefix ? next->starts_with(acl.name) : *next == acl.name);
-}
-
-// The link that has promoted such a group may be deleted, and its claims with it.
-Async<> spare_own_groups(SyncRound& round, SourceAccess& access) {
-  std::vector<security::Acl> missing;
-  for (const security::Acl& acl : access.image.access.acls()) {
-    if (acl.resource == security::Resource::kGroup && !acl.is_deny &&
-        !covers_any(acl, access.scope.groups) &&
-        !round.context.catalog.access().acls().contains(acl))
-      missing.push_back(acl);
-  }
-  if (missing.empty()) co_return {};
-  auto finding = find_own_groups(round, access.scope.groups);
-  const Result<std::set<std::string>> own = co_await finding;
-  std::set<std::string> spared;
-  for (const security::Acl& acl : missing) {
-    if (own.ok() && !covers_any(acl, *own)) continue;
-    access.scope.undecided.insert(acl);
-    spared.insert(acl.text());
-  }
-  if (!own.ok()) co_return own.error();
-  add_link_names(round.findings.notes, "not copied, because this cluster owns these groups", spared,
-                 "; ");
-  co_return {};
-}
-
 Async<> read_acls(SyncRound& round, SourceAccess& access) {
   CO_TRY(check_has_security(round));
   AWAIT_ASSIGN(const auto listed, describe_source_acls(round.client));
@@ -187,7 +158,12 @@ Async<> AccessSync::follow(SyncRound& round, std::set<std::string> groups) {
   if (!round.is_plan) AWAIT_TRY(lock.acquire(round.context));
   SourceAccess access{{}, {.topics = round.topics, .groups = std::move(groups)}};
   if (link.copies_acls) AWAIT_TRY(round.attempt("ACLs", read_acls(round, access)));
-  AWAIT_TRY(round.attempt("ACLs", spare_own_groups(round, access)));
+  // A revocation must not wait for a coordinator that is down.
+  auto finding = find_own_groups(round, access.scope.groups);
+  Result<GroupTopics> own = co_await finding;
+  if (!own.ok() && !own_groups_) co_return own.error();
+  if (own.ok()) own_groups_ = std::move(*own);
+  access.scope.own_groups = *own_groups_;
   if (link.copies_users) AWAIT_TRY(round.attempt("users", read_users(round, access)));
   if (link.copies_quotas) AWAIT_TRY(round.attempt("quotas", read_quotas(round, access)));
   // A new login must not lack its denials.
@@ -209,7 +185,7 @@ Async<> AccessSync::survey(SyncRound& round) {
   co_return {};
 }
 
-Async<std::vector<wire::ChangeConfigs>> read_reversed_claims(SyncRound& round) {
+Async<> store_reversed_claims(SyncRound& round) {
   SourceAccess access;
   if (round.serves_state == true) {
     const kafka::LinkStateRequest request{
@@ -217,10 +193,12 @@ Async<std::vector<wire::ChangeConfigs>> read_reversed_claims(SyncRound& round) {
         .wants_quotas = round.link.copies_quotas,
         .claims_of_cluster = round.context.broker_state.cluster.text()};
     AWAIT_ASSIGN(SourceState state, read_source_state(round.client, request));
-    access.image.configs = std::move(state.image.configs);
+    access.image.links = std::move(state.image.links);
   }
   if (round.link.copies_acls) AWAIT_TRY(read_acls(round, access));
-  co_return plan_reversed_claims(access.image, round.context.catalog, round.link);
+  const auto changes = plan_reversed_claims(access.image, round.context.catalog, round.link);
+  for (const wire::ChangeLink& change : changes) AWAIT_TRY(round.context.change(change));
+  co_return {};
 }
 
 // Listing all groups needs the same right as listing ACLs, but its lack causes no error.

@@ -16,10 +16,10 @@ class AccessSync {
  private:
   std::vector<std::string> notes_;
   Time next_survey_;
+  std::optional<GroupTopics> own_groups_;  ///< as last read
 };
 
-/// The commands that give a reversed link its claims.
-Async<std::vector<wire::ChangeConfigs>> read_reversed_claims(SyncRound& round);
+Async<> store_reversed_claims(SyncRound& round);
 /// Adds to the round's `doubts` if the source may hide groups from the link's user.
 Async<> note_hidden_groups(SyncRound& round);
 

@@ -33,7 +33,7 @@ Result<std::vector<uint8_t>> rest_of_batch(const FetchedBatch& batch, Offset fro
 
 }  // namespace
 
-Result<void> CopiedEntries::add(const std::vector<FetchedBatch>& batches) {
+Result<void> CopiedEntries::add(const std::vector<FetchedBatch>& batches, bool keeps_transactions) {
   Offset seen = end;
   int64_t hidden_ms = -1;
   for (const FetchedBatch& batch : batches) {
@@ -44,13 +44,20 @@ Result<void> CopiedEntries::add(const std::vector<FetchedBatch>& batches) {
         batch.begin() > seen || (!is_hidden && header.record_count <= header.last_offset_delta);
     seen = batch.end();
     std::vector<uint8_t> body;
-    if (batch.content == FetchedBatch::Content::kRecords) {
-      ASSIGN(body, batch.begin() < end ? rest_of_batch(batch, end) : without_producer(batch.bytes));
+    std::optional<int64_t> producer;
+    if (keeps_transactions && (header.attributes & BatchHeader::kTransactional) != 0 &&
+        Marker::is_copied(header.producer_id | Marker::kCopiedProducer))
+      producer = header.producer_id | Marker::kCopiedProducer;
+    if (batch.content == FetchedBatch::Content::kRecords && batch.begin() < end) {
+      ASSIGN(body, rest_of_batch(batch, end));
+      if (!body.empty()) body = without_producer(body, producer);
+    } else if (batch.content == FetchedBatch::Content::kRecords) {
+      body = without_producer(batch.bytes, producer);
     }
     if (!body.empty()) {
       add_gap(batch.begin(), hidden_ms);
       entries.push_back({EntryKind::kData, static_cast<uint32_t>(seen.value - end.value),
-                         std::move(body), header.max_timestamp_ms});
+                         std::move(body), header.max_timestamp_ms, batch.appended_ms, producer});
       end = seen;
     }
     // The empty batch of a source that is a copy itself has the time of what it hides.

@@ -11,13 +11,16 @@ struct CopiedEntry {
   uint32_t offsets = 0;
   std::vector<uint8_t> body;
   int64_t timestamp_ms = 0;  ///< the highest of its records; negative if they have none
+  std::optional<int64_t> appended_ms = 0;  ///< at the source; 0: that of the entry before it
+  std::optional<int64_t> producer = {};    ///< of its transaction here
 };
 
 struct CopiedEntries {
   explicit CopiedEntries(Offset log_end) : end(log_end) {}
 
-  /// They must end after `end`, and ascend.
-  Result<void> add(const std::vector<FetchedBatch>& batches);
+  /// They must end after `end`, and ascend. Without `keeps_transactions`, they are committed at
+  /// once.
+  Result<void> add(const std::vector<FetchedBatch>& batches, bool keeps_transactions = false);
   /// `timestamp_ms` is that of the hidden batch at the gap's end, for OffsetContent.
   void add_gap(Offset to, int64_t timestamp_ms = -1);
   void add_loss(Offset to);

@@ -38,7 +38,7 @@ Task<std::map<std::string, std::string>> find_written(LinkContext& context,
 
 }  // namespace
 
-Async<> find_empty_topics(SyncRound& round, std::string patterns) {
+Async<> find_empty_topics(SyncRound& round, const std::vector<std::string>& patterns) {
   const Catalog& catalog = round.context.catalog;
   std::set<std::string> names;
   for (const auto& [name, topic] : round.view->topics) {

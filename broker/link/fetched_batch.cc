@@ -89,6 +89,8 @@ Result<std::vector<FetchedBatch>> fetched_batches(const kafka::FetchResponse::Pa
   std::vector<FetchedBatch> batches;
   AbortFilter filter(fetched.aborted);
   Offset end;
+  auto next_time = fetched.append_times.begin();
+  std::optional<int64_t> appended_ms;
   for (const Bytes& piece : fetched.records.pieces) {
     for (size_t at = 0; piece.size() - at >= kFetchedLengthEnd;) {
       const size_t size =
@@ -101,6 +103,9 @@ Result<std::vector<FetchedBatch>> fetched_batches(const kafka::FetchResponse::Pa
       FetchedBatch batch{*header, std::move(bytes)};
       batch.content = filter.content_of(batch);
       end = batch.end();
+      while (next_time != fetched.append_times.end() && std::cmp_less(next_time->from, end.value))
+        appended_ms = (next_time++)->time_ms;
+      batch.appended_ms = appended_ms;
       if (end > from) batches.push_back(std::move(batch));
     }
   }

@@ -23,6 +23,7 @@ struct FetchedBatch {
   BatchHeader header;
   Bytes bytes;
   Content content = Content::kRecords;
+  std::optional<int64_t> appended_ms = {};  ///< at the source, if that tells
 
   Offset begin() const { return header.base_offset; }
   Offset end() const { return begin().plus(static_cast<uint64_t>(header.last_offset_delta) + 1); }

@@ -1,13 +1,28 @@
 #include "broker/link/group_owners.h"
 
-namespace strandlog::broker {
+#include <format>
 
-void settle_group(SyncRound& round, const std::string& name, const GroupUse& use) {
-  FollowedGroup& group = round.groups.at(name);
-  const auto& stored = round.progress().groups;
-  group.owner =
-      judge_group(use, stored.contains(name) ? std::optional(stored.at(name).digest) : std::nullopt,
-                  group.digest);
+#include "broker/catalog/queue_registry.h"
+
+namespace strandlog::broker {
+namespace {
+
+// A queue that reads one of the link's topics is the source's, as its earlier copy or its original.
+std::string collision_of(const SyncRound& round, const std::string& name, bool is_source_queue) {
+  const Catalog& catalog = round.context.catalog;
+  if (!is_queue(catalog, name))
+    return is_source_queue && round.local_groups.contains(name) ? "a consumer group" : "";
+  if (!is_source_queue) return "a queue";
+  const std::vector<std::string> topics = topics_of_queue(catalog, name);
+  const auto is_copied = [&](const std::string& topic) {
+    return round.has_groups_in(topic) || round.target_of(topic) != nullptr;
+  };
+  return topics.empty() || std::ranges::any_of(topics, is_copied)
+             ? ""
+             : "a queue that reads topic " + topics.front();
+}
+
+void note_owner(SyncRound& round, const std::string& name, FollowedGroup& group) {
   const std::string used = group.is_queue ? "queue " + name + " has finished jobs here"
                                           : "group " + name + " has consumed here";
   if (group.owner == GroupOwner::kThisCluster)
@@ -21,27 +36,70 @@ void settle_group(SyncRound& round, const std::string& name, const GroupUse& use
   round.gap(group.conflict);
 }
 
-Async<> store_group_owners(SyncRound& round) {
-  if (round.is_plan || !round.is_current()) co_return {};
+}  // namespace
+
+void note_collisions(SyncRound& round) {
+  for (auto& [name, group] : round.groups) {
+    const std::string other = group.topics.empty() ? "" : collision_of(round, name, group.is_queue);
+    if (other.empty()) continue;
+    group.has_collision = true;
+    const std::string line = std::format(
+        "{} {} is not copied, because {} has that name here: give one of them another name, or "
+        "leave topic {} out with --exclude",
+        group.is_queue ? "queue" : "group", name, other, *group.topics.begin());
+    round.gap(line);
+    round.doubt_group(name, line);
+    if (round.link.id.empty()) round.collisions.push_back(line);
+  }
+}
+
+void settle_group(SyncRound& round, const std::string& name, const GroupUse& use, bool is_current) {
+  FollowedGroup& group = round.groups.at(name);
   const auto& stored = round.progress().groups;
-  std::map<std::string, MovedGroup> moved;
-  std::vector<std::string> returned;
+  group.owner =
+      judge_group(use, stored.contains(name) ? std::optional(stored.at(name).digest) : std::nullopt,
+                  group.digest);
+  group.is_behind = !use.is_used_here && !is_current;
+}
+
+Async<> store_followed_queues(SyncRound& round) {
+  const LinkProgress& stored = round.progress();
+  transition::NoteQueues next{round.failures.empty() ? std::set<std::string>() : stored.queues,
+                              stored.queue_starts};
   for (const auto& [name, group] : round.groups) {
+    if (group.is_queue && !group.topics.empty()) next.queues.insert(name);
+    if (group.has_collision || group.owner.value_or(GroupOwner::kSource) != GroupOwner::kSource)
+      next.queues.erase(name);
+  }
+  std::erase_if(next.starts,
+                [&](const auto& one) { return !is_queue(round.context.catalog, one.first); });
+  if (next.queues != stored.queues || next.starts != stored.queue_starts)
+    AWAIT_TRY(round.change(std::move(next)));
+  co_return {};
+}
+
+Async<> store_group_owners(SyncRound& round) {
+  const auto& stored = round.progress().groups;
+  transition::Take moved;
+  transition::Return returned;
+  for (auto& [name, group] : round.groups) {
+    note_owner(round, name, group);
     const MovedGroup mark{MovedGroup::Reason::kUsedHere, group.digest};
     if (group.owner == GroupOwner::kThisCluster &&
         (!stored.contains(name) || stored.at(name).reason != mark.reason ||
          has_advanced(stored.at(name).digest, mark.digest)))
-      moved[name] = mark;
+      moved.groups[name] = mark;
   }
   for (const auto& [name, mark] : stored) {
     const auto group = round.groups.find(name);
     if (mark.reason != MovedGroup::Reason::kPromoted &&
         (group == round.groups.end() ? round.failures.empty()
                                      : group->second.owner == GroupOwner::kSource))
-      returned.push_back(name);
+      returned.groups.push_back(name);
   }
-  AWAIT_TRY(
-      round.context.change_row(plan_moved_groups(round.link.name, moved, std::move(returned))));
+  if (!moved.groups.empty()) AWAIT_TRY(round.change(std::move(moved)));
+  if (!returned.groups.empty()) AWAIT_TRY(round.change(std::move(returned)));
+  AWAIT_TRY(store_followed_queues(round));
   co_return {};
 }
 

@@ -5,8 +5,14 @@
 
 namespace strandlog::broker {
 
-/// Sets the `owner` of one of the round's `groups`, and adds a finding unless that is the source.
-void settle_group(SyncRound& round, const std::string& name, const GroupUse& use);
+/// Finds the round's `groups` whose names belong to something else here. They keep a new link from
+/// being created.
+void note_collisions(SyncRound& round);
+/// Sets the `owner` of one of the round's `groups`. `is_current`: its newest position is copied.
+void settle_group(SyncRound& round, const std::string& name, const GroupUse& use, bool is_current);
+/// The catalog then refuses local changes of the queues that the source owns.
+Async<> store_followed_queues(SyncRound& round);
+/// Also adds a finding for each group that the source does not own.
 Async<> store_group_owners(SyncRound& round);
 
 }  // namespace strandlog::broker

@@ -85,54 +85,51 @@ void watch_promoted_group(SyncRound& round, const std::string& name, const Sourc
 
 }  // namespace
 
-Async<> GroupSync::follow(SyncRound& round) {
+Async<SourceGroups> GroupSync::read(SyncRound& round) {
   auto reading = read_source_groups(round);
   SourceGroups groups = co_await reading;
   if (round.serves_state == false) AWAIT_TRY(read_queue_starts(round, groups));
-  std::map<std::string, LocalGroup> local;
-  if (!round.is_plan && !groups.empty()) {
-    AWAIT_ASSIGN(local, list_local_groups(round.context));
-  }
-  std::vector<Due> due;
+  co_return groups;
+}
+
+Async<> GroupSync::list(SyncRound& round, const SourceGroups& groups) {
   for (const auto& [name, source] : groups) {
     if (round.is_promoted(LinkSubject::group(name))) {
       watch_promoted_group(round, name, source);
       continue;
     }
-    round.groups[name] = {source.is_queue(), source.has_members != false, source.digest};
-    round.groups[name].other_topics = source.other_topics;
+    FollowedGroup& group = round.groups[name] = {
+        source.is_queue(), source.has_members != false, source.digest, {}, source.other_topics};
     check_group(round, name, source.read);
     if (source.positions.empty()) continue;
-    if (auto one = plan(round, name, source, local[name].used_ms)) due.push_back(std::move(*one));
+    if (source.is_queue())
+      round.note("queue " + name +
+                 " is copied without its dead jobs, and can repeat jobs after a failover");
+    if (source.protocol_type == "streams")
+      round.note("group " + name +
+                 " uses the Streams protocol: set group.protocol=classic for this cluster");
+    round.positions[name] = digest_of_positions(source.positions);
+    group.is_behind = true;
+    for (const auto& [partition, position] : source.positions) group.topics.insert(partition.topic);
   }
   if (round.failures.empty())
     std::erase_if(copied_, [&](const auto& one) { return !round.positions.contains(one.first); });
-  AWAIT_TRY(copy_all(round, due));
+  if (!groups.empty()) {
+    AWAIT_ASSIGN(round.local_groups, list_local_groups(round.context));
+  }
   co_return {};
 }
 
 std::optional<GroupSync::Due> GroupSync::plan(SyncRound& round, const std::string& name,
                                               const SourceGroup& source, int64_t used_ms) {
-  if (source.is_queue())
-    round.note("queue " + name +
-               " is copied without its dead jobs, and can repeat jobs after a failover");
-  if (source.protocol_type == "streams")
-    round.note("group " + name +
-               " uses the Streams protocol: set group.protocol=classic for this cluster");
-  round.positions[name] = digest_of_positions(source.positions);
-  FollowedGroup& group = round.groups.at(name);
   Due due{.name = name, .source = source, .used_ms = used_ms};
   for (const auto& [partition, position] : source.positions) {
-    group.topics.insert(partition.topic);
     const auto end = round.copied_ends.find(partition);
     const CatalogTopic* topic = round.target_of(partition.topic);
     const bool is_copied = topic != nullptr && end != round.copied_ends.end();
-    if (!is_copied) {
-      group.capped[partition] = std::nullopt;
-      continue;
-    }
+    due.is_capped |= !is_copied || end->second < position.offset;
+    if (!is_copied) continue;
     const Offset offset = std::min(position.offset, end->second);
-    if (offset < position.offset) group.capped[partition] = offset;
     due.offsets.push_back({{topic->id, static_cast<uint32_t>(partition.index)},
                            offset,
                            position.metadata,
@@ -142,20 +139,24 @@ std::optional<GroupSync::Due> GroupSync::plan(SyncRound& round, const std::strin
         wire::queue_hash(std::to_string(due.digest) + " " + topic->id.text() + partition.text() +
                          " " + std::to_string(offset.value) + " " + position.metadata);
   }
-  if (due.offsets.empty()) return std::nullopt;
   Copied& last = copied_[name];
-  if (last.digest != due.digest || last.used_ms != used_ms || source.is_queue() ||
-      round.is_thorough || round.context.turn.now >= last.renew_at || last.use.is_used_here)
+  if (!due.offsets.empty() &&
+      (last.digest != due.digest || last.used_ms != used_ms || source.is_queue() ||
+       round.is_thorough || round.context.turn.now >= last.renew_at || last.use.is_used_here))
     return due;
-  if (group.capped.empty()) last.use.copied_digest = source.digest;
-  settle_group(round, name, last.use);
+  if (!due.is_capped) last.use.copied_digest = source.digest;
+  last.positions = digest_of_positions(source.positions);
   return std::nullopt;
 }
 
-Async<> GroupSync::copy_all(SyncRound& round, const std::vector<Due>& due) {
+Async<> GroupSync::apply(SyncRound& round, const SourceGroups& groups) {
+  std::vector<Due> due;
   std::vector<std::string> names;
-  for (const Due& one : due) {
-    if (!one.source.is_queue()) names.push_back(one.name);
+  for (const auto& [name, source] : groups) {
+    if (source.positions.empty() || !round.may_copy(name, source.is_queue())) continue;
+    auto one = plan(round, name, source, round.local_groups[name].used_ms);
+    if (one && !source.is_queue()) names.push_back(name);
+    if (one) due.push_back(std::move(*one));
   }
   AWAIT_ASSIGN(const LocalOffsets present, read_local_offsets(round.context, std::move(names)));
   TaskGroup<> copies(kGroupsAtOnce);
@@ -164,9 +165,18 @@ Async<> GroupSync::copy_all(SyncRound& round, const std::vector<Due>& due) {
     auto copying = copies.next();
     const Result<void> copied = co_await copying;
     check_group(round, one.name, copied);
-    if (copied.ok()) settle_group(round, one.name, copied_[one.name].use);
+    if (copied.ok()) copied_[one.name].positions = digest_of_positions(one.source.positions);
   }
   co_return {};
+}
+
+void GroupSync::settle(SyncRound& round) const {
+  for (const auto& [name, last] : copied_) {
+    if (last.positions == 0 || !round.positions.contains(name) ||
+        round.groups.at(name).has_collision)
+      continue;
+    settle_group(round, name, last.use, last.positions == round.positions.at(name));
+  }
 }
 
 Async<> GroupSync::copy(SyncRound& round, const Due& due, const LocalOffsets& present) {
@@ -181,13 +191,14 @@ Async<> GroupSync::copy(SyncRound& round, const Due& due, const LocalOffsets& pr
   GroupUse use;
   if (due.source.is_queue()) {
     AWAIT_ASSIGN(use.is_used_here,
-                 copy_queue(round, due.name, due.offsets, due.source.positions, last.queue));
+                 copy_queue(round, due.name, due.offsets, due.source.positions, last.queue,
+                            last.use.is_used_here || round.progress().groups.contains(due.name)));
   } else {
     AWAIT_ASSIGN(use, copy_group(round, due.name, due.offsets, present));
   }
   if (use.is_used_here) {
     use.copied_digest = last.use.copied_digest;
-  } else if (round.groups.at(due.name).capped.empty()) {
+  } else if (!due.is_capped) {
     use.copied_digest = due.source.digest;
   }
   copied_[due.name] = {due.digest, now.plus_ms(renewal_ms(round.context.config)), due.used_ms,

@@ -18,6 +18,10 @@ LinkSubject subject_of_command(const wire::RequestBody& command) {
 }
 
 Async<> run_command(LinkContext& context, wire::RequestBody command) {
+  if (auto* claims = std::get_if<wire::ChangeLink>(&command)) {
+    AWAIT_TRY(context.change(std::move(*claims)));
+    co_return {};
+  }
   const auto* queue = std::get_if<wire::AlterQueueRequest>(&command);
   if (queue == nullptr) {
     AWAIT_TRY(context.call(std::move(command)));

@@ -1,6 +1,7 @@
 #include "broker/link/led_links.h"
 
 #include "broker/common/task_group.h"
+#include "broker/link/copied_transactions.h"
 #include "broker/link/link_status.h"
 #include "broker/partition/retention.h"
 #include "broker/view/topic_expiry.h"
@@ -10,7 +11,7 @@ namespace {
 
 constexpr int64_t kLinkScanMs = 200, kLinkMeasureMs = 1000, kAwaitLinkCatalogMs = 1000;
 constexpr int64_t kLinkCleanupMs = 60'000;
-constexpr size_t kBrokersReachedAtOnce = 16;
+constexpr size_t kBrokersReachedAtOnce = 16, kSettledAtOnce = 256;
 
 uint64_t offsets_past_retention(const LinkContext& context, const Replica& leader) {
   const ExpiryRule rule = configured_retention(context.catalog.topic(leader.spec.topic)->settings,
@@ -27,6 +28,9 @@ void LedLinks::tick() {
   if (context_.turn.now >= next_cleanup_) {
     next_cleanup_ = context_.turn.now.plus_ms(kLinkCleanupMs);
     ends_.forget_old();
+    std::erase_if(context_.batches_by_log, [this](const auto& one) {
+      return context_.led(one.first, one.second.term) == nullptr;
+    });
   }
   if (links_.empty() && context_.metrics.links.empty() && links_of(context_.catalog).empty())
     return;
@@ -82,10 +86,21 @@ Async<wire::AnswerBody> LedLinks::serve(wire::LinkStepRequest request) {
   AWAIT_TRY(
       context_.until([&] { return context_.catalog.applied().value >= request.catalog_index; },
                      context_.turn.now.plus_ms(kAwaitLinkCatalogMs)));
+  using enum wire::LinkStepRequest::Step;
+  if (request.step == kCut) AWAIT_TRY(context_.confirm_leaderships(request.partitions));
+  TaskGroup<> settling(kSettledAtOnce);
+  for (const wire::TopicPartition& where : request.partitions) {
+    if (request.step == kSettle || request.step == kAbort)
+      settling.add([&] { return settle_transactions(context_, where, request.step == kAbort); });
+  }
+  while (!settling.empty()) {
+    auto next = settling.next();
+    (void)co_await next;  // the report shows what is left
+  }
   wire::LinkStepAnswer answer;
   for (const wire::TopicPartition& where : request.partitions)
     answer.reports.push_back(report(request, where));
-  if (request.step >= wire::LinkStepRequest::Step::kReach)
+  if (request.step == kReach || request.step == kCompareEnds)
     AWAIT_TRY(ask_source(request, answer.reports));
   co_return wire::AnswerBody(std::move(answer));
 }
@@ -97,7 +112,18 @@ wire::CopyReport LedLinks::report(const wire::LinkStepRequest& request,
     return {.where = where, .problem = "its leader here is changing"};
   wire::CopyReport report{where, static_cast<int64_t>(leader->high_watermark.value),
                           leader->high_watermark == leader->stored->next_offset,
-                          leader->stored->bytes, offsets_past_retention(context_, *leader)};
+                          leader->stored->bytes};
+  if (request.step != wire::LinkStepRequest::Step::kCompareEnds)
+    add_transactions(context_, *leader, report);
+  if (request.step == wire::LinkStepRequest::Step::kCut) {
+    const store::TransactionTable& transactions = leader->stored->producers.transactions();
+    report.has_transactions = !transactions.empty();
+    for (const auto& [producer, one] : transactions.open())
+      report.open.push_back({producer, one.first_offset});
+    if (report.is_pending) report.problem = "its link is committing transactions";
+    return report;
+  }
+  report.expiring = offsets_past_retention(context_, *leader);
   for (auto& [id, link] : links_) {
     const auto found = link.copies.find(where);
     if (found == link.copies.end() || found->second->replica() == nullptr) continue;

@@ -7,7 +7,7 @@ namespace strandlog::broker {
 namespace {
 
 constexpr size_t kMaxLinkLines = 100, kMaxLinkLineBytes = 1000;
-constexpr size_t kReportsPerStep = 1000, kKeysPerChange = 500;
+constexpr size_t kReportsPerStep = 1000;
 constexpr uint32_t kLinkStepMs = 2000, kSourceStepMs = 30'000, kOwnReadWaitMs = 1000;
 constexpr uint64_t kMinLinkFetchBytes = 64u << 10, kMaxLinkFetchBytes = 4u << 20;
 
@@ -17,7 +17,8 @@ TokenBucket::Rate link_rate(const LinkConfig& config) {
 }
 
 kafka::FetchResponse::Partition as_fetched(const wire::FetchAnswer::Item& item,
-                                           const std::vector<Bytes>& runs, const GroupId& group) {
+                                           const std::vector<Bytes>& runs, const GroupId& group,
+                                           EntryHeader& first) {
   kafka::FetchResponse::Partition fetched;
   for (const wire::TransactionRange& range : item.aborted)
     fetched.aborted.push_back({range.producer, static_cast<int64_t>(range.first.value)});
@@ -25,6 +26,7 @@ kafka::FetchResponse::Partition as_fetched(const wire::FetchAnswer::Item& item,
     for_each_entry({run}, group, [&](const EntryView& entry) {
       const EntryHeader& header = entry.header;
       if (classify(header, entry.body) == EntryContent::kNothing) return true;
+      if (fetched.records.pieces.empty()) first = header;
       fetched.records.pieces.push_back(
           header.kind == EntryKind::kLossMarker
               ? Bytes::take(
@@ -66,15 +68,10 @@ Async<> LinkContext::confirm_catalog() {
   co_return {};
 }
 
-Async<> LinkContext::change_row(wire::ChangeConfigs change) {
-  while (!change.set.empty() || !change.unset.empty()) {
-    wire::ChangeConfigs part{change.entity};
-    while (!change.set.empty() && part.set.size() < kKeysPerChange)
-      part.set.insert(change.set.extract(change.set.begin()));
-    for (; !change.unset.empty() && part.unset.size() < kKeysPerChange; change.unset.pop_back())
-      part.unset.push_back(change.unset.back());
-    AWAIT_TRY(call(std::move(part)));
-  }
+Async<> LinkContext::change(wire::ChangeLink transition) {
+  LinkLock lock(is_changing);
+  AWAIT_TRY(lock.acquire(*this));
+  AWAIT_TRY(call(std::move(transition)));
   co_return {};
 }
 
@@ -100,18 +97,20 @@ Async<LinkContext::OwnRead> LinkContext::read_own(wire::TopicPartition where, Of
                                                   uint32_t max_bytes) {
   wire::FetchRequest request{kOwnReadWaitMs, 1, max_bytes, {}};
   request.items.push_back({where, from, max_bytes});
-  request.reads_compacted = request.reads_committed = request.reads_large = request.reads_thinned =
+  request.reads_compacted = request.lists_aborted = request.reads_large = request.reads_thinned =
       true;
   AWAIT_ASSIGN(const auto response, exchange({{}, std::move(request)}));
   const auto& item = std::get<wire::FetchAnswer>(response.answer).items.at(0);
   if (item.error) co_return Error{item.error->code, item.error->text};
   const CatalogPartition* partition = catalog.partition(where);
   if (partition == nullptr) co_return Error{Code::kNotFound, "the topic was deleted"};
-  CO_ASSIGN(auto batches,
-            fetched_batches(as_fetched(item, response.records, partition->group), from));
-  if (batches.empty() && from < item.high_watermark)
+  OwnRead read{{}, item.high_watermark};
+  CO_ASSIGN(read.batches,
+            fetched_batches(as_fetched(item, response.records, partition->group, read.first_entry),
+                            from));
+  if (read.batches.empty() && from < item.high_watermark)
     co_return Error{Code::kBusy, "its records here cannot be read now"};
-  co_return OwnRead{std::move(batches), item.stable_end};
+  co_return read;
 }
 
 Async<OffsetContent> LinkContext::own_content(wire::TopicPartition where, Offset offset) {
@@ -122,6 +121,13 @@ Async<OffsetContent> LinkContext::own_content(wire::TopicPartition where, Offset
   if (!read.ok()) co_return read.error();
   if (read->batches.empty()) co_return Error{Code::kBusy, "its last records are not committed"};
   co_return OffsetContent::at(offset, read->batches.front());
+}
+
+LinkContext::CopiedBatches& LinkContext::copied_batches(const Replica& leader) {
+  CopiedBatches& known = batches_by_log[leader.spec.uid];
+  if (known.term != leader.group->term())
+    known = {leader.group->term(), leader.stored->next_offset};
+  return known;
 }
 
 bool LinkContext::compacts(const TopicId& topic) const {
@@ -158,8 +164,8 @@ uint32_t LinkContext::fetch_bytes() const {
       std::clamp<uint64_t>(all / (fetchers + 1), kMinLinkFetchBytes, kMaxLinkFetchBytes));
 }
 
-Async<> LinkLock::acquire(LinkContext& context) {
-  AWAIT_TRY(context.until([this] { return !is_held_; }, context.turn.now.plus_ms(kSourceStepMs)));
+Async<> LinkLock::acquire(LinkContext& context, int64_t timeout_ms) {
+  AWAIT_TRY(context.until([this] { return !is_held_; }, context.turn.now.plus_ms(timeout_ms)));
   is_held_ = is_own_ = true;
   co_return {};
 }

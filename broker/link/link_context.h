@@ -23,7 +23,17 @@ void add_link_names(std::vector<std::string>& lines, const std::string& text,
 struct LinkContext : TaskContext {
   struct OwnRead {
     std::vector<FetchedBatch> batches;
-    Offset stable_end;
+    Offset end;
+    EntryHeader first_entry = {};  ///< of those that take offsets
+  };
+  /// Where the copied batches of each producer end in a log, as far as this leader knows.
+  struct CopiedBatches {
+    Term term;
+    Offset known_from;
+    std::map<int64_t, Offset> ends = {};
+    Offset end_of(int64_t producer) const {
+      return ends.contains(producer) ? ends.at(producer) : known_from;
+    }
   };
 
   LinkContext(const ShardContext& context, SourceNetwork* seam)
@@ -36,16 +46,18 @@ struct LinkContext : TaskContext {
   }
   /// Waits until this broker's catalog has all that was committed before the call.
   Async<> confirm_catalog();
-  /// A change of any size, in several commands.
-  Async<> change_row(wire::ChangeConfigs change);
+  /// One at a time, because the rows of feature level 23 need that.
+  Async<> change(wire::ChangeLink transition);
   /// One report for each partition, in their order. One without a leader has a problem.
   Task<std::vector<wire::CopyReport>> ask_leaders(wire::LinkStepRequest request);
   /// Creates __groups if needed.
   Async<> ensure_coordinator(std::string group);
 
-  /// Committed batches of a partition that this broker leads. None only at its end.
+  /// Batches of a partition that this broker leads, also of open transactions. None only at its
+  /// end.
   Async<OwnRead> read_own(wire::TopicPartition where, Offset from, uint32_t max_bytes);
   Async<OffsetContent> own_content(wire::TopicPartition where, Offset offset);
+  CopiedBatches& copied_batches(const Replica& leader);
   bool compacts(const TopicId& topic) const;
   /// Whether offsets at the end of the source's log count as empty if it returns nothing for them.
   bool accepts_empty_tail(const TopicId& topic) const;
@@ -61,6 +73,8 @@ struct LinkContext : TaskContext {
   size_t fetchers = 0;
   TokenBucket fetched;
   std::map<std::string, bool> access_locks;  ///< for LinkLock, by the source's cluster ID
+  bool is_changing = false;                  ///< likewise
+  std::map<Uid, CopiedBatches> batches_by_log;
 };
 
 /// Keeps other coroutines out while it lives.
@@ -73,8 +87,8 @@ class LinkLock {
   LinkLock(const LinkLock&) = delete;
   LinkLock& operator=(const LinkLock&) = delete;
 
-  /// kTimeout after 30 s.
-  Async<> acquire(LinkContext& context);
+  /// kTimeout.
+  Async<> acquire(LinkContext& context, int64_t timeout_ms = 30'000);
 
  private:
   bool& is_held_;

@@ -1,5 +1,6 @@
 #include "broker/link/link_controller.h"
 
+#include "broker/catalog/feature_level.h"
 #include "broker/common/event_kinds.h"
 #include "broker/link/access_sync.h"
 #include "broker/link/empty_topics.h"
@@ -7,12 +8,11 @@
 #include "broker/link/reversal.h"
 #include "broker/link/topic_release.h"
 #include "broker/link/unread_holds.h"
-#include "broker/state/earlier_copies.h"
 
 namespace strandlog::broker {
 namespace {
 
-constexpr int64_t kReleaseCheckMs = 250, kHoldCheckMs = 15'000;
+constexpr int64_t kReleaseCheckMs = 250, kHoldCheckMs = 15'000, kAwaitRoundMs = 4000;
 
 std::optional<LinkRow> stored_link(const Catalog& catalog, const std::string& name) {
   const LinkRow* link = find_link(catalog, name);
@@ -104,6 +104,9 @@ Async<wire::LinkStatus> LinkController::act(wire::LinkRequest request) {
     case kFailOver:
       acting.emplace(fail_over(*link, request.dry_run));
       break;
+    case kFailOverTopics:
+      acting.emplace(fail_over_topics(*link, request));
+      break;
     case kDelete:
       acting.emplace(request.dry_run ? describe(*link) : remove(*link));
       break;
@@ -112,26 +115,33 @@ Async<wire::LinkStatus> LinkController::act(wire::LinkRequest request) {
   co_return status;
 }
 
-Async<LinkRow> LinkController::store(std::optional<LinkRow> expected, LinkRow link,
-                                     std::vector<wire::ChangeConfigs> progress) {
-  LinkLock lock(is_storing_);
-  AWAIT_TRY(lock.acquire(context_));
-  // An earlier change may have timed out, and still be on its way.
-  AWAIT_TRY(context_.call(plan_link_barrier(link.name)));
-  if (stored_link(context_.catalog, link.name) != expected)
-    co_return Error{Code::kStale, "the link has changed meanwhile: retry"};
-  CHECK(may_replace_link(expected, link));
-  if (link.id.empty()) {
-    const std::vector<wire::ChangeConfigs> resets = plan_link_reset(context_.catalog, link.name);
-    for (const wire::ChangeConfigs& change : resets) AWAIT_TRY(context_.call(change));
-    link.id = std::to_string(context_.random.next() >> 1);
-    link.since_ms = context_.turn.wall_ms;
-  }
-  for (wire::ChangeConfigs& change : progress) AWAIT_TRY(context_.change_row(std::move(change)));
-  AWAIT_TRY(context_.call(link.change()));
+Async<LinkRow> LinkController::change(const std::string& name, const std::string& id,
+                                      wire::ChangeLink::Transition transition) {
+  AWAIT_TRY(context_.change({name, id, std::move(transition)}));
+  const auto link = stored_link(context_.catalog, name);
+  if (!link) co_return Error{Code::kStale, "the link has changed meanwhile: retry"};
   context_.reporter.tell(
       events::kLinkChanged,
-      {kv("link", link.name), kv("state", summarize_link(context_.catalog, link, {}).state)});
+      {kv("link", name), kv("state", summarize_link(context_.catalog, *link, {}).state)});
+  co_return *link;
+}
+
+// A reversal's claims come first, so that its first round finds them.
+Async<LinkRow> LinkController::store_options(SyncRound& round, std::optional<LinkRow> existing,
+                                             bool reverses) {
+  LinkRow link = round.link;
+  wire::ChangeLink::Transition next = transition::SetOptions{link};
+  if (link.id.empty()) {
+    if (reverses) AWAIT_TRY(store_reversed_claims(round));
+    link.id = std::to_string(context_.random.next() >> 1);
+    link.since_ms = context_.turn.wall_ms;
+    next = transition::Begin{link, round.serves_cuts, reverses};
+  } else if (reverses) {
+    AWAIT_ASSIGN(transition::Return returned, plan_returned_owners(round));
+    AWAIT_TRY(round.change(std::move(returned)));
+  }
+  const std::string id = existing ? existing->id : "";
+  AWAIT_ASSIGN(link, change(round.link.name, id, std::move(next)));
   co_return link;
 }
 
@@ -173,15 +183,7 @@ Async<wire::LinkStatus> LinkController::create(wire::LinkRequest request) {
   SyncRound round{context_, client, link, true, true, *view};
   AWAIT_ASSIGN(wire::LinkStatus plan, plan_link(round, request));
   if (request.dry_run || !plan.problems.empty()) co_return plan;
-  std::vector<wire::ChangeConfigs> claims;
-  if (reverses && link.id.empty()) {
-    AWAIT_ASSIGN(claims, read_reversed_claims(round));
-  }
-  if (reverses) {
-    AWAIT_ASSIGN(auto returned, plan_returned_owners(round));
-    std::ranges::move(returned, std::back_inserter(claims));
-  }
-  AWAIT_ASSIGN(link, store(existing, link, std::move(claims)));
+  AWAIT_ASSIGN(link, store_options(round, existing, reverses));
   for (const std::string& name : round.adopted) {
     if (round.empty.contains(name)) continue;
     CopyState copy = new_copy(link, round.view->topics.at(name));
@@ -221,14 +223,9 @@ Async<wire::LinkStatus> LinkController::promote(LinkRow link, wire::LinkRequest 
   LinkLock rounds = sync->lock();
   AWAIT_TRY(rounds.acquire(context_));
   AWAIT_ASSIGN(Promotion promotion, sync->prepare_promotion(request));
-  if (request.dry_run || !promotion.is_ready) co_return promotion.status;
-  LinkRow next = link;
-  if (promotion.is_whole) {
-    next.state = LinkRow::State::kPromoted;
-    next.since_ms = context_.turn.wall_ms;
-    promotion.status.state = "promoting";
-  }
-  AWAIT_TRY(store(link, next, std::move(promotion.changes)));
+  if (request.dry_run || !promotion.transition) co_return promotion.status;
+  AWAIT_ASSIGN(link, change(link.name, link.id, std::move(*promotion.transition)));
+  if (!link.is_copying()) promotion.status.state = "promoting";
   co_return promotion.status;
 }
 
@@ -236,35 +233,52 @@ Async<wire::LinkStatus> LinkController::fail_over(LinkRow link, bool dry_run) {
   if (link.state == LinkRow::State::kPromoted) co_return link_has_ended(link);
   if (link.is_copying()) {
     const std::shared_ptr<LinkSync> sync = sync_of(link);
+    // A round that has committed transactions gets some time to copy their offsets too.
+    LinkLock applying = sync->lock_progress();
+    auto waiting = applying.acquire(context_, dry_run ? 0 : kAwaitRoundMs);
+    (void)co_await waiting;
     auto asking = context_.ask_leaders({.partitions = linked_partitions(context_.catalog, link)});
     const CopyReports reports = co_await asking;
-    const LinkRow ended = failed_over(context_.catalog, link, reports, context_.turn.wall_ms);
+    const LinkRow ended =
+        failed_over(context_.catalog, link, reports, context_.turn.wall_ms,
+                    progress_of_link(context_.catalog, link.name).cut.has_value());
     if (dry_run) {
       link.missing = ended.missing;
       wire::LinkStatus preview = summarize_link(context_.catalog, link, reports);
-      if (sync) sync->add_to(preview);
+      sync->add_to(preview);
       co_return preview;
     }
-    AWAIT_ASSIGN(link, store(link, ended));
+    AWAIT_ASSIGN(link, change(link.name, link.id, transition::End{ended}));
   }
   AWAIT_ASSIGN(wire::LinkStatus status, describe(link));
   co_return status;
 }
 
-Async<wire::LinkStatus> LinkController::remove(LinkRow link) {
-  LinkLock lock(is_storing_);
-  AWAIT_TRY(lock.acquire(context_));
-  if (stored_link(context_.catalog, link.name) != link)
-    co_return Error{Code::kStale, "the link has changed meanwhile: retry"};
-  if (!linked_partitions(context_.catalog, link).empty())
-    co_return Error{Code::kConflict, "link " + link.name +
-                                         " has read-only topics: end it with `strandlog link "
-                                         "promote` or `strandlog link failover` first"};
+Async<wire::LinkStatus> LinkController::fail_over_topics(LinkRow link, wire::LinkRequest request) {
   const Catalog& catalog = context_.catalog;
-  std::vector<wire::ChangeConfigs> changes =
-      plan_earlier_copies(catalog, catalog.access(), catalog.configs().tables(), {link.name});
-  std::ranges::move(plan_link_removal(catalog, link.name), std::back_inserter(changes));
-  for (const wire::ChangeConfigs& change : changes) AWAIT_TRY(context_.call(change));
+  if (!link.is_copying()) co_return link_has_ended(link);
+  CO_TRY(require_feature_level(catalog, kLevelTypedLinks, "a failover of single topics"));
+  if (request.promoted_topics.empty())
+    co_return Error{Code::kInvalidArgument, "name at least one topic"};
+  CO_ASSIGN(const std::set<std::string> names,
+            match_copied_topics(catalog, link, request.promoted_topics));
+  std::vector<wire::TopicPartition> partitions = linked_partitions(catalog, link);
+  std::erase_if(partitions,
+                [&](const auto& one) { return !names.contains(catalog.topic(one.topic)->name); });
+  auto asking = context_.ask_leaders({.partitions = std::move(partitions)});
+  const CopyReports reports = co_await asking;
+  const LinkRow ended = failed_over(catalog, link, reports, context_.turn.wall_ms, false);
+  if (!names.empty()) link.missing = ended.missing;
+  if (!request.dry_run) {
+    const PromotedTopic like{{}, ended.since_ms, {}, true, ended.unseen_ms, ended.max_lag};
+    AWAIT_TRY(
+        change(link.name, link.id, transition::Take{promoted_topics(catalog, reports, like)}));
+  }
+  co_return summarize_link(catalog, link, reports);
+}
+
+Async<wire::LinkStatus> LinkController::remove(LinkRow link) {
+  AWAIT_TRY(context_.change({link.name, link.id, transition::Remove{}}));
   co_return summarize_link(context_.catalog, link, {});
 }
 

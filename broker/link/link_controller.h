@@ -20,19 +20,19 @@ class LinkController {
   Async<wire::LinkStatus> verify(LinkRow link, uint64_t verification);
   Async<wire::LinkStatus> promote(LinkRow link, wire::LinkRequest request);
   Async<wire::LinkStatus> fail_over(LinkRow link, bool dry_run);
+  Async<wire::LinkStatus> fail_over_topics(LinkRow link, wire::LinkRequest request);
   Async<wire::LinkStatus> remove(LinkRow link);
 
-  /// kStale unless the row is still `expected`. A row without an ID gets one, and loses its
-  /// progress. `progress` is stored first.
-  Async<LinkRow> store(std::optional<LinkRow> expected, LinkRow link,
-                       std::vector<wire::ChangeConfigs> progress = {});
+  /// Makes the transition, and reports the link's new state.
+  Async<LinkRow> change(const std::string& name, const std::string& id,
+                        wire::ChangeLink::Transition transition);
+  Async<LinkRow> store_options(SyncRound& round, std::optional<LinkRow> existing, bool reverses);
   /// Gives each row its LinkSync. A request may keep one whose row has changed.
   void follow_rows();
   /// Null if the row has changed.
   std::shared_ptr<LinkSync> sync_of(const LinkRow& link);
 
   LinkContext& context_;
-  bool is_storing_ = false;
   uint64_t last_verification_ = 0;
   std::map<std::string, std::shared_ptr<LinkSync>> syncs_;
   Index followed_catalog_, released_catalog_;

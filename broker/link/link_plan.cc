@@ -1,20 +1,18 @@
 #include "broker/link/link_plan.h"
 
-#include "base/option_types.h"
 #include "base/quantity_text.h"
 #include "broker/link/access_sync.h"
 #include "broker/link/empty_topics.h"
-#include "broker/link/group_sync.h"
 #include "broker/link/link_status.h"
+#include "broker/link/progress_sync.h"
 #include "broker/link/reversal.h"
 #include "broker/link/topic_sync.h"
-#include "broker/link/whole_queues.h"
 #include "broker/space/room.h"
 
 namespace strandlog::broker {
 namespace {
 
-constexpr size_t kMaxLinks = 20, kMaxLinkName = 64, kMaxPatternBytes = 16u << 10;
+constexpr size_t kMaxLinkName = 64, kMaxPatternBytes = 16u << 10;
 constexpr uint32_t kReachSourceMs = 20'000;
 
 Result<void> check_link_name(const std::string& name) {
@@ -25,29 +23,28 @@ Result<void> check_link_name(const std::string& name) {
                "source is a file NAME.properties in the brokers' link.sources.dir"};
 }
 
-Result<std::string> joined_patterns(const std::vector<std::string>& patterns,
-                                    std::string fallback) {
-  if (patterns.empty()) return fallback;
-  std::string joined;
+Result<void> check_patterns(const std::vector<std::string>& patterns) {
+  const auto is_plain = [](unsigned char byte) {
+    return std::isalnum(byte) != 0 ||
+           std::string_view("._-*?[]!").contains(static_cast<char>(byte));
+  };
+  size_t bytes = 0;
   for (const std::string& pattern : patterns) {
-    const auto is_plain = [](unsigned char byte) {
-      return std::isalnum(byte) != 0 ||
-             std::string_view("._-*?[]!").find(static_cast<char>(byte)) != std::string_view::npos;
-    };
-    joined += (joined.empty() ? "" : ",") + pattern;
-    if (pattern.empty() || pattern.size() > kMaxTopicName || joined.size() > kMaxPatternBytes ||
+    bytes += pattern.size() + 1;
+    if (pattern.empty() || pattern.size() > kMaxTopicName || bytes > kMaxPatternBytes + 1 ||
         !std::ranges::all_of(pattern, is_plain))
       return Error{
           Code::kInvalidArgument,
           "topics are names or glob patterns such as orders-*, of at most 16 KiB together"};
   }
-  return joined;
+  return {};
 }
 
 /// A new link with the name and the options of one that has ended.
 LinkRow successor_of(LinkRow link) {
   link.state = LinkRow::State::kCopying;
-  link.id = link.cluster = link.missing = "";
+  link.id = link.cluster = "";
+  link.missing.clear();
   link.since_ms = link.unseen_ms = 0;
   link.max_lag = 0;
   return link;
@@ -174,8 +171,8 @@ Async<> measure_source(SyncRound& round, wire::LinkStatus& plan) {
 }
 
 void note_unmatched_patterns(SyncRound& round) {
-  for (const std::string& pattern : split_list(round.link.topics)) {
-    const LinkRow only{.name = {}, .id = {}, .topics = pattern};
+  for (const std::string& pattern : round.link.topics) {
+    const LinkRow only{.topics = {pattern}};
     if (!round.view->topics.contains(pattern) &&
         std::ranges::none_of(round.view->topics, [&](const auto& one) {
           return link_selects(only, one.first, one.second);
@@ -191,15 +188,17 @@ Result<LinkRow> requested_link(const LinkContext& context, const wire::LinkReque
   if (!request.source.empty()) TRY(check_link_name(request.source));
   const Catalog& catalog = context.catalog;
   const LinkRow* existing = find_link(catalog, request.name);
-  if (existing == nullptr && links_of(catalog).size() >= kMaxLinks)
+  if (existing == nullptr && links_of(catalog).size() >= LinkTables::kMaxLinks)
     return Error{Code::kConflict, "a cluster can have at most 20 links: delete one"};
   if (request.replication > catalog.brokers().size())
     return Error{Code::kInvalidArgument, "the cluster has fewer brokers than that many replicas"};
   LinkRow link =
       existing ? *existing : LinkRow{.name = request.name, .id = {}, .source = request.name};
   if (!request.source.empty()) link.source = request.source;
-  ASSIGN(link.topics, joined_patterns(request.topics, link.topics));
-  ASSIGN(link.excluded, joined_patterns(request.excluded, link.excluded));
+  for (const auto* patterns : {&request.topics, &request.excluded, &request.adopted})
+    TRY(check_patterns(*patterns));
+  if (!request.topics.empty()) link.topics = request.topics;
+  if (!request.excluded.empty()) link.excluded = request.excluded;
   link.copies_acls |= request.copies_acls;
   link.copies_quotas |= request.copies_quotas;
   link.copies_users |= request.copies_users;
@@ -220,14 +219,13 @@ Result<LinkRow> requested_link(const LinkContext& context, const wire::LinkReque
 }
 
 Async<wire::LinkStatus> plan_link(SyncRound& round, wire::LinkRequest request) {
-  CO_ASSIGN(const std::string adopted, joined_patterns(request.adopted, ""));
+  const std::vector<std::string>& adopted = request.adopted;
   if (round.view->cluster == round.context.broker_state.cluster.text())
     co_return Error{Code::kConflict, "source " + round.link.source + " is this cluster itself"};
   wire::LinkStatus plan{round.link.name, round.link.source, "planned", {.lag = 0}};
   TopicSync topics;
   AccessSync access;
-  GroupSync groups;
-  WholeQueues queues;
+  ProgressSync progress;
   AWAIT_TRY(reach_from_all_brokers(round));
   if (round.failures.empty()) {
     const std::string source = "source " + round.link.source;
@@ -248,11 +246,9 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, wire::LinkRequest request) {
   }
   // The link tries the groups again, and cannot be promoted while one fails.
   plan.problems = round.problems();
-  if (!round.topics.empty()) {
-    AWAIT_TRY(round.attempt("queues", queues.capture(round)));
-    AWAIT_TRY(groups.follow(round));
-    AWAIT_TRY(queues.follow(round));
-  }
+  SourceMoment moment{round.context.turn.now, round.view};
+  if (!round.topics.empty()) AWAIT_TRY(progress.read(round, moment));
+  for (const std::string& line : round.collisions) add_link_line(plan.problems, line);
   AWAIT_TRY(access.survey(round));
   plan.groups = round.findings.groups = round.positions.size();
   for (const std::string& line : round.problems()) round.gap(line);

@@ -56,9 +56,4 @@ std::vector<ReversalVerdict> judge_reversal(const std::vector<wire::CopyReport>&
   return verdicts;
 }
 
-bool may_replace_link(const std::optional<LinkRow>& stored, const LinkRow& next) {
-  if (!stored || !stored->is_copying()) return next.id.empty() && next.is_copying();
-  return next.id == stored->id && next.source == stored->source;
-}
-
 }  // namespace strandlog::broker

@@ -1,11 +1,11 @@
-// When a link may be promoted or reversed, and how its row may change. Pure.
+// When a link may be promoted or reversed. Pure.
 #pragma once
 
 #include <optional>
 #include <set>
 #include <vector>
 
-#include "broker/catalog/state_tables.h"
+#include "broker/catalog/link_tables.h"
 #include "wire/link/messages.h"
 
 namespace strandlog::broker {
@@ -79,9 +79,5 @@ enum class ReversalVerdict {
 /// the source's link has stopped copying them.
 std::vector<ReversalVerdict> judge_reversal(const std::vector<wire::CopyReport>& reports,
                                             const std::set<TopicId>& fully_copied);
-
-/// A link begins by copying and keeps its ID and source. Once it has ended, only a new link, which
-/// has no ID yet, can take its name.
-bool may_replace_link(const std::optional<LinkRow>& stored, const LinkRow& next);
 
 }  // namespace strandlog::broker

@@ -1,18 +1,22 @@
 #include "broker/link/link_status.h"
 
-#include <sstream>
-
 #include "base/quantity_text.h"
 
 namespace strandlog::broker {
 namespace {
 
-constexpr size_t kMaxMissingBytes = 32u << 10;
-
 std::string link_state_name(const LinkRow& link, bool has_copies) {
   if (link.is_copying()) return "copying";
   if (link.state == LinkRow::State::kPromoted) return has_copies ? "promoting" : "promoted";
   return has_copies ? "failing-over" : "failed-over";
+}
+
+std::string missing_range(const wire::CopyReport& report) {
+  if (report.end < 0) return " has no leader here, so its end is unknown";
+  if (report.source_end < 0)
+    return " ends at offset " + std::to_string(report.end) + ", and the source's end is unknown";
+  return " lacks offsets " + std::to_string(report.end) + " to " +
+         std::to_string(report.source_end - 1);
 }
 
 }  // namespace
@@ -70,17 +74,18 @@ wire::LinkStatus summarize_link(const Catalog& catalog, const LinkRow& link,
     if (all.size() > 1) line += ", and " + counted(all.size() - 1, "more partition");
     add_link_line(status.problems, line.append(": ").append(problem));
   }
-  std::istringstream missing(link.missing);
-  for (std::string line; std::getline(missing, line);) add_link_line(status.notes, line);
+  for (const std::string& line : link.missing) add_link_line(status.notes, line);
+  // Nobody knows what the source has taken since.
+  if (link.state == LinkRow::State::kFailedOver) status.total.lag = -1;
   return status;
 }
 
 LinkRow failed_over(const Catalog& catalog, LinkRow link, const CopyReports& reports,
-                    int64_t now_ms) {
+                    int64_t now_ms, bool has_cut) {
   int64_t oldest_ms = now_ms, newest_ms = link.since_ms;
   int64_t seen_ms = now_ms;  // a new leader knows only the time of its last record
-  std::set<TopicId> doubted;
-  std::string ranges;
+  std::set<std::string> doubted, held_back;
+  std::vector<std::string> ranges;
   for (const wire::CopyReport& report : reports) {
     oldest_ms = std::min(oldest_ms, std::max(report.complete_ms, link.since_ms));
     newest_ms = std::max(newest_ms, report.complete_ms);
@@ -88,31 +93,29 @@ LinkRow failed_over(const Catalog& catalog, LinkRow link, const CopyReports& rep
         link.max_lag, static_cast<uint64_t>(std::max<int64_t>(report.source_end - report.end, 0)));
     if (report.source_end >= 0) seen_ms = std::min(seen_ms, report.complete_ms);
     const CatalogTopic* topic = catalog.topic(report.where.topic);
-    if (topic == nullptr || ranges.size() > kMaxMissingBytes) continue;
-    const bool may_differ =
-        report.has_diverged || report.needs_verification || CopyState::of(*topic).may_differ();
-    if (may_differ && doubted.insert(topic->id).second)
-      ranges.insert(0,
-                    "topic " + topic->name +
-                        " had stopped or needed a verification, and may differ from the source\n");
-    if (report.source_end >= 0 && report.source_end <= report.end) continue;
-    ranges += name_of(catalog, report.where);
-    if (report.end < 0) {
-      ranges += " has no leader here, so its end is unknown\n";
-    } else if (report.source_end < 0) {
-      ranges +=
-          " ends at offset " + std::to_string(report.end) + ", and the source's end is unknown\n";
-    } else {
-      ranges += " lacks offsets " + std::to_string(report.end) + " to " +
-                std::to_string(report.source_end - 1) + "\n";
-    }
+    if (topic == nullptr) continue;
+    if (report.has_diverged || report.needs_verification || CopyState::of(*topic).may_differ())
+      doubted.insert(topic->name);
+    if (has_cut && report.unsettled > 0) held_back.insert(topic->name);
+    if (report.source_end < 0 || report.source_end > report.end)
+      add_link_line(ranges, name_of(catalog, report.where) + missing_range(report));
   }
   link.state = LinkRow::State::kFailedOver;
   link.since_ms = now_ms;
   link.unseen_ms = std::max<int64_t>(now_ms - std::min(newest_ms, seen_ms), 0);
-  link.missing = std::string(ranges.empty() ? "" : "besides the following, ") +
-                 "records that the source took after " + utc_text(oldest_ms / 1000) +
-                 " may be missing, and transactions of that time may be incomplete\n" + ranges;
+  link.missing = {std::string(ranges.empty() ? "" : "besides the following, ") +
+                  "records that the source took after " + utc_text(oldest_ms / 1000) +
+                  " may be missing, and " +
+                  (has_cut ? "each transaction is whole or absent" : "transactions can be split")};
+  add_link_names(link.missing,
+                 "the failover aborts the newest copied transactions of these topics, which may "
+                 "lack parts; a failover with --topics keeps them",
+                 held_back);
+  for (const std::string& name : doubted)
+    add_link_line(
+        link.missing,
+        "topic " + name + " had stopped or needed a verification, and may differ from the source");
+  for (const std::string& line : ranges) add_link_line(link.missing, line);
   return link;
 }
 

@@ -18,8 +18,9 @@ void add_findings(const LinkFindings& findings, wire::LinkStatus& status);
 /// Its state, topics, lag, problems and verification. It ignores the reports of deleted topics.
 wire::LinkStatus summarize_link(const Catalog& catalog, const LinkRow& link,
                                 const CopyReports& reports);
-/// The link's row after a failover, with what may be missing.
+/// The link's row after a failover, with what may be missing. `has_cut`: it keeps only whole
+/// transactions.
 LinkRow failed_over(const Catalog& catalog, LinkRow link, const CopyReports& reports,
-                    int64_t now_ms);
+                    int64_t now_ms, bool has_cut);
 
 }  // namespace strandlog::broker

@@ -1,6 +1,5 @@
 #include "broker/link/link_sync.h"
 
-#include "broker/link/group_owners.h"
 #include "broker/link/source_watch.h"
 
 namespace strandlog::broker {
@@ -39,6 +38,8 @@ void LinkSync::add_to(wire::LinkStatus& status) const {
   for (const std::string& line : problems_) add_link_line(status.problems, line);
   for (const std::string& line : late_writes_) add_link_line(status.problems, line);
   add_findings(findings_, status);
+  if (const std::optional<Time>& at = progress_.applied_at())
+    status.progress_age_ms = (context_.turn.now.us - at->us) / 1000;
 }
 
 Async<> LinkSync::run_routine() {
@@ -60,7 +61,7 @@ Async<> LinkSync::run(SyncRound& round, uint64_t verification) {
   CO_TRY(round.check_current());
   if (!followed.ok()) round.fail("source " + link_.source + ": " + followed.error().text);
   round.is_partial |= !followed.ok();
-  if (!round.view) AWAIT_TRY(round.attempt(LinkSubject::group(), groups_.sweep(round)));
+  if (!round.view) AWAIT_TRY(round.attempt(LinkSubject::group(), progress_.sweep(round)));
 
   if (round.view) {
     changes_.note(round);
@@ -86,7 +87,7 @@ Async<> LinkSync::keep_findings(SyncRound& round) {
   }
   findings_ = std::move(found);
   if (round.is_current() && findings_ != progress_of_link(context_.catalog, link_.name).findings)
-    AWAIT_TRY(context_.call(plan_link_findings(link_.name, findings_)));
+    AWAIT_TRY(round.change(transition::NoteFindings{findings_}));
   co_return {};
 }
 
@@ -94,25 +95,24 @@ Async<> LinkSync::keep_findings(SyncRound& round) {
 Async<> LinkSync::follow(SyncRound& round, uint64_t verification) {
   AWAIT_ASSIGN(round.view, client_.describe(std::nullopt));
   topics_.choose(round);
+  SourceMoment moment{context_.turn.now, round.view};
+  auto listing = client_.list_offsets(round.view, partitions_at_source(*round.view, round.topics),
+                                      SourceClient::kEarliest);
   AWAIT_TRY(round.attempt("source " + link_.source, round.probe_state()));
   AWAIT_TRY(round.attempt("access", access_.follow(round, followed_groups_)));
   AWAIT_TRY(topics_.follow_topics(round));
   has_topics_ = true;
-  AWAIT_TRY(round.attempt("queues", queues_.capture(round), LinkSubject::group()));
-  AWAIT_TRY(round.attempt("log starts", TopicSync::follow_partitions(round, verification),
+  auto starts = co_await listing;
+  if (starts.error) round.check("log starts", Result<void>(*starts.error), LinkSubject::topic());
+  moment.starts = std::move(starts.found);
+  AWAIT_TRY(round.attempt("partitions",
+                          TopicSync::follow_partitions(round, verification, moment.starts),
                           LinkSubject::topic()));
-  AWAIT_TRY(round.attempt(LinkSubject::group(), groups_.follow(round)));
+  AWAIT_TRY(progress_.read(round, moment));
   if (round.is_thorough) AWAIT_TRY(note_hidden_groups(round));
   AWAIT_TRY(access_.survey(round));
-  AWAIT_TRY(round.attempt(LinkSubject::group(), groups_.sweep(round)));
-  auto listing = client_.list_offsets(round.view, partitions_at_source(*round.view, round.topics),
-                                      SourceClient::kLatest);
-  auto ends = co_await listing;
-  round.source_ends = std::move(ends.found);
-  if (ends.error)
-    round.check("source " + link_.source, Result<void>(*ends.error), LinkSubject::topic());
-  AWAIT_TRY(round.attempt("queues", queues_.follow(round), LinkSubject::group()));
-  AWAIT_TRY(round.attempt(LinkSubject::group(), store_group_owners(round)));
+  AWAIT_TRY(round.attempt(LinkSubject::group(), progress_.sweep(round)));
+  AWAIT_TRY(progress_.follow(round, std::move(moment)));
   co_return {};
 }
 

@@ -2,11 +2,10 @@
 #pragma once
 
 #include "broker/link/access_sync.h"
-#include "broker/link/group_sync.h"
 #include "broker/link/link_status.h"
+#include "broker/link/progress_sync.h"
 #include "broker/link/promotion.h"
 #include "broker/link/topic_sync.h"
-#include "broker/link/whole_queues.h"
 
 namespace strandlog::broker {
 
@@ -26,6 +25,7 @@ class LinkSync {
   bool has_topics() const { return has_topics_; }
   /// No round begins while the caller holds it.
   LinkLock lock() { return LinkLock(is_locked_); }
+  LinkLock lock_progress() { return progress_.lock(); }
   /// Copies the last offsets and configs, and finds out whether a promotion could lose anything.
   /// The caller must hold the lock() until it has stored the result.
   Async<Promotion> prepare_promotion(wire::LinkRequest request);
@@ -45,8 +45,7 @@ class LinkSync {
   SourceClient client_;
   TopicSync topics_;
   AccessSync access_;
-  GroupSync groups_;
-  WholeQueues queues_;
+  ProgressSync progress_;
   bool is_locked_ = false, has_topics_ = false;
   Time next_round_;
 

@@ -86,7 +86,7 @@ Async<> LinkVerifier::read(const PartitionCopy& copy, LogComparison& comparison,
   const Offset from = comparison.position(side);
   if (side == LogComparison::kCopy) {
     AWAIT_ASSIGN(const auto own, context_.read_own(copy.where(), from, context_.fetch_bytes()));
-    comparison.add(side, own.batches, own.stable_end);
+    comparison.add(side, own.batches, own.end);
     co_return {};
   }
   AWAIT_TRY(context_.throttle());

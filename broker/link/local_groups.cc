@@ -12,13 +12,14 @@ Async<wire::DescribeGroupsAnswer> describe_local_groups(LinkContext& context,
   return answer_of<wire::DescribeGroupsAnswer>(context.router.call_leader(where, {{}, request}));
 }
 
-std::set<std::string> select_own_groups(const SyncRound& round, const LocalOffsets& all,
-                                        std::set<std::string> linked) {
+GroupTopics select_own_groups(const SyncRound& round, const LocalOffsets& all,
+                              std::set<std::string> linked) {
   const Catalog& catalog = round.context.catalog;
-  std::set<std::string> own;
+  GroupTopics own;
   const auto add = [&](const std::string& group, const CatalogTopic* topic) {
-    if (topic != nullptr)
-      (is_linked(*topic) || round.has_groups_in(topic->name) ? linked : own).insert(group);
+    if (topic == nullptr) return;
+    own[group].insert(topic->name);
+    if (is_linked(*topic) || round.topics.contains(topic->name)) linked.insert(group);
   };
   for (const auto& [name, offsets] : all) {
     for (const wire::CommittedOffset& one : offsets) add(name, catalog.topic(one.where.topic));
@@ -26,7 +27,9 @@ std::set<std::string> select_own_groups(const SyncRound& round, const LocalOffse
   for (const auto& [queue, topics] : catalog.configs().tables().subscriptions) {
     for (const auto& [topic, subscription] : topics) add(queue, catalog.topic(topic));
   }
-  std::erase_if(own, [&](const std::string& name) { return linked.contains(name); });
+  for (const auto& [name, link] : links_of(catalog))
+    std::erase_if(linked, [&](const auto& one) { return is_group_promoted(catalog, link, one); });
+  std::erase_if(own, [&](const auto& one) { return linked.contains(one.first); });
   return own;
 }
 
@@ -65,12 +68,12 @@ Async<LocalOffsets> read_local_offsets(LinkContext& context, std::vector<std::st
   co_return offsets;
 }
 
-Async<std::set<std::string>> find_own_groups(SyncRound& round,
-                                             const std::set<std::string>& followed) {
+Async<GroupTopics> find_own_groups(SyncRound& round, const std::set<std::string>& followed) {
   AWAIT_ASSIGN(const auto groups, list_local_groups(round.context));
   std::vector<std::string> names;
   for (const auto& [name, group] : groups) {
-    if (!followed.contains(name)) names.push_back(name);
+    if (!followed.contains(name) || round.is_promoted(LinkSubject::group(name)))
+      names.push_back(name);
   }
   AWAIT_ASSIGN(const LocalOffsets all, read_local_offsets(round.context, std::move(names)));
   co_return select_own_groups(round, all, followed);

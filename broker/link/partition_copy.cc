@@ -190,7 +190,7 @@ Async<> PartitionCopy::take(SourceClient::Wanted asked, kafka::FetchResponse::Pa
   if (was_truncated_) co_return diverge(kOtherRecord);
   checked_ = check;
   CopiedEntries copied(check.end);
-  CO_TRY(copied.add(batches));
+  CO_TRY(copied.add(batches, progress_of_link(context_.catalog, link_.name).cut.has_value()));
   if (skips_tail) copied.add_gap(std::exchange(empty_tail_, std::nullopt)->end);
   // Comparing the last copied batch again says nothing about a fault right behind it.
   const bool may_still_fail = copied.entries.empty() && asked.from < check.end && error_ &&
@@ -262,11 +262,14 @@ Async<> PartitionCopy::append(Offset at, CopiedEntries copied) {
     if (leader->stored->next_offset != at || context_.turn.clock.is_worth_waiting_for())
       co_return {};
     const int64_t now_ms = context_.turn.append_ms();
+    int64_t time_ms = keeps_times && entry.timestamp_ms >= 0 ? entry.timestamp_ms : now_ms;
+    if (is_strandlog_cluster(link_.cluster)) time_ms = entry.appended_ms.value_or(now_ms);
+    LinkContext::CopiedBatches* known =
+        entry.producer ? &context_.copied_batches(*leader) : nullptr;
     CO_ASSIGN(const EntryHeader header,
               context_.replicas.propose(*leader, entry.kind, entry.offsets, entry.body,
-                                        keeps_times && entry.timestamp_ms >= 0
-                                            ? std::min(entry.timestamp_ms, now_ms)
-                                            : now_ms));
+                                        std::min(time_ms, now_ms)));
+    if (entry.producer) known->ends[*entry.producer] = header.next_offset();
     at = header.next_offset();
     if (checked_) checked_->end = at;
     progressed_at_ = context_.turn.now;
@@ -355,6 +358,12 @@ std::string PartitionCopy::problem() const {
   return "nothing was copied for 15 minutes: a transaction may be open at the source";
 }
 
+bool PartitionCopy::is_stopped() const {
+  return has_diverged_ || CopyState::of(*context_.catalog.topic(where_.topic)).stopped_at ||
+         (error_ && stops_copy(error_->code) &&
+          context_.turn.now >= failing_since_.plus_ms(kLinkAlarmMs));
+}
+
 void PartitionCopy::tick() {
   const Replica* leader = replica();
   if (leader == nullptr) return;
@@ -368,12 +377,10 @@ void PartitionCopy::tick() {
             " that may lack tombstones, or has failed a verification: run `strandlog link verify " +
             link_.name + "`");
   const std::string why = problem();
-  const bool is_final = has_diverged_ || stored.stopped_at;
   if (why.empty() ||
-      (error_ && !is_final && context_.turn.now < failing_since_.plus_ms(kLinkAlarmMs)))
+      (error_ && !is_stopped() && context_.turn.now < failing_since_.plus_ms(kLinkAlarmMs)))
     return;
-  const bool is_stopped = is_final || (error_ && stops_copy(error_->code));
-  conditions.raise(is_stopped ? condition_kind("link-stopped") : condition_kind("link-failing"),
+  conditions.raise(is_stopped() ? condition_kind("link-stopped") : condition_kind("link-failing"),
                    "cannot copy " + name_.text() + " at offset " +
                        std::to_string(leader->stored->next_offset.value) + " for link " +
                        link_.name + ": " + why);
@@ -397,6 +404,7 @@ void PartitionCopy::add_to(wire::CopyReport& report) const {
   report.complete_ms = complete_ms_;
   report.is_checked = is_checked(*leader);
   report.has_diverged = has_diverged_;
+  report.is_stopped = is_stopped();
   report.needs_verification = needs_verification;
   report.problem = problem().substr(0, kMaxProblemBytes);
 }

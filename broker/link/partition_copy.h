@@ -97,6 +97,7 @@ class PartitionCopy {
   void note_tail(Offset from, const kafka::FetchResponse::Partition& fetched, bool had_room);
   /// So many fetches have shown it that no slow read can be the cause.
   bool has_empty_tail() const;
+  bool is_stopped() const;
   std::string problem() const;
 
   LinkContext& context_;

@@ -7,6 +7,7 @@
 #include "broker/link/link_status.h"
 #include "broker/link/topic_sync.h"
 #include "broker/space/room.h"
+#include "broker/state/followed_access.h"
 
 namespace strandlog::broker {
 namespace {
@@ -56,17 +57,14 @@ Result<PromotionScope> scope_of_request(const SyncRound& round, const wire::Link
   PromotionScope scope{request.promoted_topics.empty() && request.promoted_groups.empty()};
   if (request.promoted_topics.size() + request.promoted_groups.size() > kMaxPromotionPatterns)
     return Error{Code::kTooLarge, "a promotion can have at most 1000 patterns"};
-  std::set<std::string> topics, groups, promoted_topics, promoted_groups;
-  for (const auto& [name, id] : round.context.catalog.topic_names()) {
-    if (round.copy_of(name) != nullptr) topics.insert(name);
-  }
+  std::set<std::string> groups, promoted_groups;
   for (const auto& [name, group] : round.groups) groups.insert(name);
-  for (const auto& [name, topic] : round.progress().topics) promoted_topics.insert(name);
   for (const auto& [name, moved] : round.progress().groups) {
     if (round.is_promoted(LinkSubject::group(name))) promoted_groups.insert(name);
   }
   const auto found_topics =
-      match_names(request.promoted_topics, topics, promoted_topics, "topic", scope.topics);
+      match_copied_topics(round.context.catalog, round.link, request.promoted_topics);
+  if (found_topics.ok()) scope.topics = *found_topics;
   const auto found_groups =
       match_names(request.promoted_groups, groups, promoted_groups, "group", scope.groups);
   const bool has_all_groups =
@@ -92,7 +90,7 @@ class PromotionPlanner {
   }
 
   Promotion plan(const SourceChanges& changes) {
-    Promotion promotion{summarize_link(catalog_, round_.link, reports_), scope_.is_whole};
+    Promotion promotion{summarize_link(catalog_, round_.link, reports_)};
     wire::LinkStatus& status = promotion.status;
     for (const LinkObstacle& failure : round_.failures) {
       if (scope_.covers(failure.subject)) add_link_line(status.problems, failure.text);
@@ -105,21 +103,15 @@ class PromotionPlanner {
     const std::vector<PromotionBlocker> blockers = promotion_blockers(facts);
     for (const PromotionBlocker& blocker : blockers) explain(blocker, facts, status.waits);
     add_notes(status.notes);
-    promotion.is_ready = blockers.empty();
-    if (promotion.is_ready) promotion.changes = scope_.is_whole ? end_link() : promote_by_name();
+    add_kept_grants(status.notes);
+    if (blockers.empty() && scope_.is_whole) promotion.transition = end_link();
+    if (blockers.empty() && !scope_.is_whole) promotion.transition = promote_by_name();
     return promotion;
   }
 
  private:
   bool covers_topic(const std::string& name) const {
     return round_.copy_of(name) != nullptr && scope_.covers(LinkSubject::topic(name));
-  }
-
-  // An offset past the source's own end, or past a promoted topic's, is never reached.
-  bool may_pass(const SourcePartition& partition, std::optional<Offset> offset) const {
-    const auto end = round_.source_ends.find(partition);
-    return round_.topics.contains(partition.topic) &&
-           (!offset || end == round_.source_ends.end() || *offset < end->second);
   }
 
   const std::string* find_uncopied(const std::set<std::string>& topics) const {
@@ -148,10 +140,7 @@ class PromotionPlanner {
       if (const std::string* topic = scope_.is_whole ? nullptr : find_uncopied(group.other_topics))
         add_link_line(doubts_, subject + " has offsets in topic " + *topic +
                                    ", which the link selects but does not copy");
-      const bool is_capped = std::ranges::any_of(group.capped, [this](const auto& one) {
-        return !scope_.is_whole && may_pass(one.first, one.second);
-      });
-      if (group.is_behind || is_capped)
+      if (group.is_behind && !group.has_collision)
         add_link_line(doubts_, "the copy has not reached the position of " + subject + ": wait");
     }
   }
@@ -256,30 +245,41 @@ class PromotionPlanner {
     }
   }
 
-  std::vector<wire::ChangeConfigs> end_link() const {
-    std::map<TopicId, uint64_t> ends;
-    for (const wire::CopyReport& report : reports_)
-      ends[report.where.topic] += static_cast<uint64_t>(report.end);
-    std::map<std::string, MovedGroup> groups;
+  void add_kept_grants(std::vector<std::string>& notes) const {
+    LinkOwners owners{round_.topics, scope_.is_whole ? round_.topics : scope_.topics};
+    owners.moved_topics = owners.own_topics;
+    for (const std::string& name : owners.own_topics) owners.followed_topics.erase(name);
     for (const auto& [name, group] : round_.groups) {
-      if (!group.topics.empty()) groups[name] = {MovedGroup::Reason::kLinkPromoted, group.digest};
+      if (group.topics.empty()) continue;
+      owners.followed_groups.insert(name);
+      if (!scope_.covers(LinkSubject::group(name))) continue;
+      owners.own_groups[name] = group.topics;
+      owners.moved_groups.insert(name);
     }
-    return {plan_promoted_ends(round_.link.name, ends),
-            plan_moved_groups(round_.link.name, groups)};
+    add_link_names(notes, "these grants stay here even if the source revokes them",
+                   kept_grants(catalog_, round_.link, std::move(owners).completed(catalog_)), "; ");
   }
 
-  std::vector<wire::ChangeConfigs> promote_by_name() const {
-    std::map<std::string, PromotedTopic> topics;
-    for (const wire::CopyReport& report : reports_) {
-      const PromotedTopic first{report.where.topic, round_.context.turn.wall_ms};
-      topics.try_emplace(catalog_.topic(first.id)->name, first)
-          .first->second.ends.push_back({static_cast<uint64_t>(report.end)});
+  transition::End end_link() const {
+    transition::End end{round_.link};
+    end.row.state = LinkRow::State::kPromoted;
+    end.row.since_ms = round_.context.turn.wall_ms;
+    std::map<TopicId, uint64_t> sums;
+    for (const wire::CopyReport& report : reports_)
+      sums[report.where.topic] += static_cast<uint64_t>(report.end);
+    for (const auto& [topic, sum] : sums) end.ends.push_back({topic, sum});
+    for (const auto& [name, group] : round_.groups) {
+      if (!group.topics.empty())
+        end.groups[name] = {MovedGroup::Reason::kLinkPromoted, group.digest};
     }
-    std::map<std::string, MovedGroup> groups;
+    return end;
+  }
+
+  transition::Take promote_by_name() const {
+    transition::Take take{promoted_topics(catalog_, reports_, {{}, round_.context.turn.wall_ms})};
     for (const std::string& name : scope_.groups)
-      groups[name] = {MovedGroup::Reason::kPromoted, round_.groups.at(name).digest};
-    return {plan_moved_groups(round_.link.name, groups),
-            plan_promoted_topics(round_.link.name, topics)};
+      take.groups[name] = {MovedGroup::Reason::kPromoted, round_.groups.at(name).digest};
+    return take;
   }
 
   const SyncRound& round_;
@@ -292,6 +292,33 @@ class PromotionPlanner {
 };
 
 }  // namespace
+
+Result<std::set<std::string>> match_copied_topics(const Catalog& catalog, const LinkRow& link,
+                                                  const std::vector<std::string>& patterns) {
+  if (patterns.size() > kMaxPromotionPatterns)
+    return Error{Code::kTooLarge, "a request can have at most 1000 patterns"};
+  std::set<std::string> copies, promoted, matched;
+  for (const auto& [name, topic] : progress_of_link(catalog, link.name).topics)
+    promoted.insert(name);
+  for (const auto& [id, topic] : catalog.topics()) {
+    if (is_linked_by(&topic, link) && !promoted.contains(topic.name)) copies.insert(topic.name);
+  }
+  TRY(match_names(patterns, copies, promoted, "topic", matched));
+  return matched;
+}
+
+std::map<std::string, PromotedTopic> promoted_topics(const Catalog& catalog,
+                                                     const std::vector<wire::CopyReport>& reports,
+                                                     PromotedTopic like) {
+  std::map<std::string, PromotedTopic> topics;
+  for (const wire::CopyReport& report : reports) {
+    like.id = report.where.topic;
+    if (const CatalogTopic* topic = catalog.topic(like.id))
+      topics.try_emplace(topic->name, like)
+          .first->second.ends.push_back({static_cast<uint64_t>(std::max<int64_t>(report.end, 0))});
+  }
+  return topics;
+}
 
 Result<Promotion> plan_promotion(const SyncRound& round, const wire::LinkRequest& request,
                                  const SourceChanges& changes) {

@@ -100,14 +100,12 @@ Async<> advance_queue(SyncRound& round, wire::QueueOffsetsRequest request,
   for (const auto& [where, state] : states)
     shape =
         std::to_string(wire::queue_hash(shape.append(" " + std::to_string(state.subscription))));
-  wire::ChangeConfigs change;
-  const auto& known = progress_of_link(context.catalog, round.link.name).queues;
-  if (known.contains(request.queue) && known.at(request.queue) == shape) {
+  const auto& known = round.progress().queue_starts;
+  const bool is_known = known.contains(request.queue) && known.at(request.queue) == shape;
+  if (is_known) {
     std::erase_if(starts, [&](const auto& one) {
       return states[one.where].start >= one.offset && !rewound.contains(one.where);
     });
-  } else {
-    change = plan_queue_digest(context.catalog, round.link.name, request.queue, shape);
   }
   std::erase_if(starts, [&](const auto& one) {
     return round.is_taken_over(states[one.where]) && states[one.where].start >= one.offset;
@@ -115,7 +113,13 @@ Async<> advance_queue(SyncRound& round, wire::QueueOffsetsRequest request,
   if (!round.is_current()) co_return {};
   request.resets = true;
   AWAIT_TRY(local_queue_states(context, request, std::move(starts)));
-  AWAIT_TRY(context.change_row(std::move(change)));
+  if (is_known) co_return {};
+  // Other queues are copied at the same time.
+  LinkLock lock(round.is_noting_queues);
+  AWAIT_TRY(lock.acquire(context));
+  transition::NoteQueues next{round.progress().queues, round.progress().queue_starts};
+  next.starts[request.queue] = shape;
+  AWAIT_TRY(round.change(std::move(next)));
   co_return {};
 }
 
@@ -157,7 +161,7 @@ Async<bool> has_other_queue_configs(SyncRound& round, std::string name) {
 
 Async<bool> copy_queue(SyncRound& round, std::string name,
                        std::vector<wire::CommittedOffset> starts, const SourcePositions& positions,
-                       const SourcePositions& earlier) {
+                       const SourcePositions& earlier, bool was_used) {
   LinkContext& context = round.context;
   wire::AlterQueueRequest adding{name, wire::AlterQueueRequest::Action::kAddTopics};
   std::set<wire::TopicPartition> rewound;
@@ -170,7 +174,10 @@ Async<bool> copy_queue(SyncRound& round, std::string name,
     const std::string& topic = context.catalog.topic(one.where.topic)->name;
     if (adding.topics.empty() || adding.topics.back() != topic) adding.topics.push_back(topic);
   }
-  AWAIT_ASSIGN(const auto configs, changed_queue_configs(round, name));
+  wire::ChangeConfigs configs;
+  if (!was_used) {
+    AWAIT_ASSIGN(configs, changed_queue_configs(round, name));
+  }
   adding.configs = configs.set;
   AWAIT_TRY(context.ensure_coordinator(name));
   auto calling = context.ask_coordinator<wire::DoneAnswer>(name, std::move(adding));

@@ -1,5 +1,7 @@
 #include "broker/link/reversal.h"
 
+#include <format>
+
 #include "base/mutant.h"
 #include "base/quantity_text.h"
 #include "broker/catalog/queue_registry.h"
@@ -31,9 +33,22 @@ std::set<TopicId> fully_copied_topics(const SyncRound& round, const SourceConfig
   return copied;
 }
 
+void refuse_reversal(SyncRound& round, const std::string& name, const std::string& why) {
+  round.fail(
+      why +
+      "; save what you need with `strandlog consume`, and delete the topic here to copy it again");
+  const CatalogTopic* topic = round.context.catalog.topic_named(name);
+  std::set<std::string> choices;
+  for (const auto& [config, value] : topic != nullptr ? topic->settings : SettingMap()) {
+    if (is_local_choice(config)) choices.insert(std::format("{}={}", config, value));
+  }
+  add_link_names(round.findings.notes,
+                 "a new copy of topic " + name +
+                     " gets these settings only if the deleted topic has them, and is not purged",
+                 choices);
+}
+
 void add_reversal_problems(SyncRound& round, const std::set<TopicId>& copied) {
-  constexpr const char* kAdvice =
-      "; save what you need with `strandlog consume`, and delete the topic here to copy it again";
   const Catalog& catalog = round.context.catalog;
   const std::vector<ReversalVerdict> verdicts = judge_reversal(round.reports, copied);
   for (size_t i = 0; i < verdicts.size(); ++i) {
@@ -54,7 +69,8 @@ void add_reversal_problems(SyncRound& round, const std::set<TopicId>& copied) {
         break;
       case ReversalVerdict::kDiverged:
       case ReversalVerdict::kMayHaveMore:
-        round.fail(name_of(catalog, one.where) + ": " + one.problem + kAdvice);
+        refuse_reversal(round, topic != nullptr ? topic->name : "",
+                        name_of(catalog, one.where) + ": " + one.problem);
         break;
     }
   }
@@ -62,7 +78,7 @@ void add_reversal_problems(SyncRound& round, const std::set<TopicId>& copied) {
 
 }  // namespace
 
-Async<> find_adoptable(SyncRound& round, std::string patterns) {
+Async<> find_adoptable(SyncRound& round, const std::vector<std::string>& patterns) {
   const Catalog& catalog = round.context.catalog;
   wire::LinkStepRequest request{.step = wire::LinkStepRequest::Step::kCompareEnds,
                                 .source = round.link.source,
@@ -92,6 +108,10 @@ Async<> find_adoptable(SyncRound& round, std::string patterns) {
     if (!config_at_source(topic, kLinkId).empty())
       co_return Error{Code::kConflict,
                       "topic " + name + " is still a read-only copy there: promote its link first"};
+    // Equal last records would hide it.
+    if (config_at_source(topic, kLinkCopied).starts_with(kAbortedByFailover))
+      refuse_reversal(round, name,
+                      "the source's failover has aborted transactions of topic " + name);
   }
   auto asking = round.context.ask_leaders(std::move(request));
   round.reports = co_await asking;
@@ -109,30 +129,17 @@ Async<> find_adoptable(SyncRound& round, std::string patterns) {
   co_return {};
 }
 
-Async<std::vector<wire::ChangeConfigs>> plan_returned_owners(SyncRound& round) {
-  const Catalog& catalog = round.context.catalog;
-  std::vector<wire::ChangeConfigs> changes;
-  if (round.link.id.empty()) {
-    for (const auto& [name, other] : links_of(catalog)) {
-      if (other.cluster != round.link.cluster || other.is_copying()) continue;
-      std::vector<std::string> groups;
-      for (const auto& [group, moved] : progress_of_link(catalog, name).groups)
-        groups.push_back(group);
-      changes.push_back(plan_moved_groups(name, {}, std::move(groups)));
-    }
-    co_return changes;
-  }
+Async<transition::Return> plan_returned_owners(SyncRound& round) {
   AWAIT_ASSIGN(const auto present, list_local_groups(round.context));
-  std::vector<std::string> topics, groups;
+  transition::Return returned;
   for (const auto& [name, moved] : round.progress().groups) {
-    if (!present.contains(name) && !is_queue(catalog, name)) groups.push_back(name);
+    if (!present.contains(name) && !is_queue(round.context.catalog, name))
+      returned.groups.push_back(name);
   }
   for (const std::string& name : round.adopted) {
-    if (round.is_promoted(LinkSubject::topic(name))) topics.push_back(name);
+    if (round.is_promoted(LinkSubject::topic(name))) returned.topics.push_back(name);
   }
-  changes.push_back(plan_moved_groups(round.link.name, {}, std::move(groups)));
-  changes.push_back(plan_promoted_topics(round.link.name, {}, std::move(topics)));
-  co_return changes;
+  co_return returned;
 }
 
 }  // namespace strandlog::broker

@@ -100,11 +100,14 @@ Result<SourceView::Leader> SourceView::leader_of(const SourcePartition& partitio
 Result<void> SourceView::check_original(const CatalogTopic& copy) const {
   const auto topic = topics.find(copy.name);
   if (topic == topics.end() || topic->second.error == kafka::ErrorCode::kUnknownTopicOrPartition)
-    return Error{Code::kWrongIdentity, "the topic was deleted at the source: delete it here too"};
+    return Error{Code::kWrongIdentity,
+                 "the topic was deleted at the source: delete it here too, or keep it with "
+                 "`strandlog link failover --topics`"};
   const std::string id = CopyState::of(copy).source_topic_id;
   if (!id.empty() && !topic->second.id.is_nil() && id != topic->second.id.text())
     return Error{Code::kWrongIdentity,
-                 "the topic was recreated at the source: delete it here to copy the new one"};
+                 "the topic was recreated at the source: delete it here to copy the new one, or "
+                 "keep it with `strandlog link failover --topics`"};
   return check_source(topic->second.error);
 }
 
@@ -128,7 +131,7 @@ Async<int16_t> SourceClient::negotiate(std::string address, kafka::Api api, int1
     const int32_t id = next_id();
     AWAIT_ASSIGN(const auto response,
                  send({source_, address},
-                      kafka::encode_request(kafka::ApiVersionsRequest{}, 0, id, kClientId)));
+                      kafka::encode_request(kafka::ApiVersionsRequest{}, 0, id, kLinkClientId)));
     CO_ASSIGN(auto listed,
               kafka::decode_response<kafka::ApiVersionsRequest>(response.frame, 0, id));
     CO_TRY(check_source(listed.error));
@@ -147,9 +150,11 @@ Async<int16_t> SourceClient::negotiate(std::string address, kafka::Api api, int1
 
 Async<kafka::LinkStateResponse> SourceClient::call_private(kafka::LinkStateRequest request) {
   const int32_t id = next_id();
+  const int16_t version = state_version;
   const SourceNetwork::Route route{source_, any_broker_, {}, request.wants_users};
-  AWAIT_ASSIGN(const auto response, send(route, kafka::encode_request(request, 0, id, kClientId)));
-  co_return kafka::decode_response<kafka::LinkStateRequest>(response.frame, 0, id);
+  AWAIT_ASSIGN(const auto response,
+               send(route, kafka::encode_request(request, version, id, kLinkClientId)));
+  co_return kafka::decode_response<kafka::LinkStateRequest>(response.frame, version, id);
 }
 
 // The brokers take turns, because one that is cut off from its cluster still responds.
@@ -214,6 +219,9 @@ Task<SourceClient::Offsets> SourceClient::list_offsets(SharedView view,
     if (response.ok()) add_listed(*response, offsets);
     if (!response.ok()) offsets.error = response.error();
   }
+  std::erase_if(offsets.found, [&](const auto& one) {
+    return !std::ranges::binary_search(partitions, one.first);
+  });
   for (const SourcePartition& partition : partitions) {
     if (!offsets.error && !offsets.found.contains(partition))
       offsets.error = {Code::kIo, partition.text() + ": the source lists no valid offset"};
@@ -249,7 +257,7 @@ Async<SourceClient::Fetched> SourceClient::fetch(std::vector<Wanted> wanted, uin
   }
   const int32_t id = next_id();
   AWAIT_ASSIGN(const auto sent, send({source_, address, lane_},
-                                     kafka::encode_request(request, version, id, kClientId)));
+                                     kafka::encode_request(request, version, id, kLinkClientId)));
   CO_ASSIGN(auto response, kafka::decode_response<kafka::FetchRequest>(sent.frame, version, id));
   CO_TRY(check_source(response.error));
   // Under a quota, the response has no partitions. They keep a negative high watermark.

@@ -1,6 +1,7 @@
 // SourceClient: the Kafka requests of a link. None of them changes the source.
 #pragma once
 
+#include "broker/common/kafka_names.h"
 #include "broker/link/fetched_batch.h"
 #include "broker/link/link_context.h"
 #include "wire/kafka/codec.h"
@@ -96,11 +97,12 @@ class SourceClient {
                                          int16_t highest = INT16_MAX) {
     AWAIT_ASSIGN(const int16_t version, negotiate(address, Request::kApi, lowest, highest));
     const int32_t id = next_id();
-    AWAIT_ASSIGN(const auto response,
-                 send({source_, address}, kafka::encode_request(request, version, id, kClientId)));
+    AWAIT_ASSIGN(
+        const auto response,
+        send({source_, address}, kafka::encode_request(request, version, id, kLinkClientId)));
     co_return kafka::decode_response<Request>(response.frame, version, id);
   }
-  /// To any_broker(), which must be one that serves_link_state().
+  /// To any_broker(), which must be one that probe_link_state() has accepted.
   Async<kafka::LinkStateResponse> call_private(kafka::LinkStateRequest request);
   /// The broker that has responded to the last describe().
   const std::string& any_broker() const { return any_broker_; }
@@ -114,9 +116,9 @@ class SourceClient {
   Async<Fetched> fetch(std::vector<Wanted> wanted, uint32_t max_bytes, int32_t max_wait_ms,
                        uint32_t partition_bytes = 1u << 20);
 
- private:
-  static constexpr const char* kClientId = "strandlog-link";
+  int16_t state_version = 0;  ///< of LinkState, which ApiVersions omits
 
+ private:
   int32_t next_id() { return static_cast<int32_t>(++context_.last_correlation_id & INT32_MAX); }
   Async<int16_t> negotiate(std::string address, kafka::Api api, int16_t lowest, int16_t highest);
   Async<SourceNetwork::Response> send(SourceNetwork::Route route, std::vector<Bytes> request);

@@ -9,6 +9,8 @@ namespace {
 constexpr size_t kGroupsPerRequest = 250, kGroupBatchesAtOnce = 16, kSingleGroupsAtOnce = 500;
 constexpr int16_t kFirstFetchOfAllOffsets = 2, kLastFetchOfOneGroup = 7, kLastFetchWithNames = 9;
 
+Offset cut_offset(int64_t offset) { return {static_cast<uint64_t>(offset)}; }
+
 bool needs_stable_offsets(const SyncRound& round) { return round.is_thorough && !round.is_plan; }
 
 Result<void> take_offsets(const SyncRound& round, kafka::ErrorCode error,
@@ -149,6 +151,33 @@ Async<> read_source_group(SyncRound& round, std::string name, SourceGroup& group
       const auto response,
       round.client.call(group.address, request, kFirstFetchOfAllOffsets, kLastFetchOfOneGroup));
   co_return take_offsets(round, response.error, response.topics, group);
+}
+
+Async<> read_source_cut(SyncRound& round, std::optional<SourceCut>& cut, SourceGroups& groups) {
+  kafka::LinkStateRequest request{.wants_cut = true};
+  std::map<TopicId, std::string> names;
+  for (const auto& [name, topic] : round.view->topics) {
+    if (round.has_groups_in(name)) request.topics.push_back(names[topic.id] = name);
+  }
+  AWAIT_ASSIGN(const auto response, round.client.call_private(std::move(request)));
+  CO_TRY(check_source(response.error));
+  if (response.cut_problem)
+    co_return Error{Code::kBusy, "the source has no cut: " + *response.cut_problem};
+  cut.emplace();
+  for (const auto& one : response.cut) {
+    wire::PartitionCut& partition =
+        (*cut)[{names[{one.topic}], one.index}] = {{}, cut_offset(one.end)};
+    for (const auto& [producer, first] : one.open)
+      partition.open.push_back({producer, cut_offset(first)});
+  }
+  for (const auto& one : response.groups) {
+    SourceGroup& group = groups[one.name];
+    for (const auto& [topic, index, offset, metadata] : one.offsets) {
+      if (round.has_groups_in(names[{topic}]) && offset >= 0 && !group.is_queue())
+        group.positions[{names[{topic}], index}] = {cut_offset(offset), metadata};
+    }
+  }
+  co_return {};
 }
 
 uint64_t digest_of_positions(const SourcePositions& positions) {

@@ -30,6 +30,10 @@ Task<SourceGroups> read_source_groups(SyncRound& round);
 /// The positions of one consumer group.
 Async<> read_source_group(SyncRound& round, std::string name, SourceGroup& group);
 
+using SourceCut = std::map<SourcePartition, wire::PartitionCut>;
+/// It also gives `groups` the offsets that belong to the cut.
+Async<> read_source_cut(SyncRound& round, std::optional<SourceCut>& cut, SourceGroups& groups);
+
 /// Of the offsets alone. 0 for none.
 uint64_t digest_of_positions(const SourcePositions& positions);
 GroupDigest digest_by_topic(const SourcePositions& positions);

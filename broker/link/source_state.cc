@@ -33,25 +33,28 @@ Result<size_t> add_state_page(kafka::LinkStateResponse page, SourceState& state)
 
 }  // namespace
 
-Async<bool> serves_link_state(SourceClient& client, SharedView view,
-                              const std::set<std::string>& topics) {
+Async<ServedState> probe_link_state(SourceClient& client, SharedView view,
+                                    const std::set<std::string>& topics) {
   constexpr size_t kTopicsAsked = 10;  // its user may not describe the configs of some
-  if (!is_strandlog_cluster(view->cluster)) co_return false;
+  if (!is_strandlog_cluster(view->cluster)) co_return ServedState::kNothing;
   std::vector<std::string> names;
   for (const auto& [name, topic] : view->topics) {
     if (names.size() < kTopicsAsked && !topic.is_internal &&
         (topics.empty() || topics.contains(name)))
       names.push_back(name);
   }
-  const std::vector<std::string> keys{kLinkServesState};
+  const std::vector<std::string> keys{kLinkServesState, kLinkServesCuts};
   AWAIT_ASSIGN(const SourceConfigs configs, describe_source_topics(client, names, keys));
   Result<void> failure;
   for (const auto& [name, topic] : configs) {
     failure = check_source(topic.error);
-    if (failure.ok()) co_return config_at_source(topic, kLinkServesState) == "true";
+    if (!failure.ok()) continue;
+    if (config_at_source(topic, kLinkServesState) != "true") co_return ServedState::kNothing;
+    client.state_version = config_at_source(topic, kLinkServesCuts) == "true" ? 1 : 0;
+    co_return client.state_version > 0 ? ServedState::kCuts : ServedState::kState;
   }
   CO_TRY(failure);
-  co_return false;
+  co_return ServedState::kNothing;
 }
 
 Async<SourceState> read_source_state(SourceClient& client, kafka::LinkStateRequest request) {

@@ -18,10 +18,10 @@ struct SourceState {
   std::optional<std::string> users_refusal = {}, quotas_refusal = {};
 };
 
-/// Whether the source is a Strandlog cluster at feature level 21. It asks about one of `topics`, or
-/// else about any topic.
-Async<bool> serves_link_state(SourceClient& client, SharedView view,
-                              const std::set<std::string>& topics);
+enum class ServedState { kNothing, kState, kCuts };
+/// What the source's LinkState offers. It asks about one of `topics`, or else about any topic.
+Async<ServedState> probe_link_state(SourceClient& client, SharedView view,
+                                    const std::set<std::string>& topics);
 
 /// All pages. A request for users is sent only over TLS with a verified host name.
 Async<SourceState> read_source_state(SourceClient& client, kafka::LinkStateRequest request);

@@ -10,7 +10,7 @@ namespace {
 
 bool has_promoted_topics(const SyncRound& round) {
   return std::ranges::all_of(round.progress().ends, [&](const auto& one) {
-    return round.context.catalog.topic(one.first) != nullptr;
+    return round.context.catalog.topic(one.topic) != nullptr;
   });
 }
 
@@ -19,7 +19,9 @@ std::map<std::string, int64_t> promoted_sums(const SyncRound& round) {
   const LinkContext& context = round.context;
   std::map<std::string, int64_t> sums;
   for (const auto& [name, topic] : round.progress().topics) {
-    if (!round.is_thorough && context.turn.wall_ms >= topic.since_ms + kWatchLateWritesMs) continue;
+    if (topic.has_failed_over ||
+        (!round.is_thorough && context.turn.wall_ms >= topic.since_ms + kWatchLateWritesMs))
+      continue;
     for (const Offset end : topic.ends) sums[name] += static_cast<int64_t>(end.value);
   }
   if (round.link.is_copying()) return sums;
@@ -82,7 +84,8 @@ Async<std::vector<std::string>> find_unmigrated(SyncRound& round, bool ignores_g
     const CatalogTopic* own = round.context.catalog.topic_named(name);
     const bool is_by_name = round.progress().topics.contains(name);
     if (own != nullptr &&
-        (round.progress().ends.contains(own->id) || round.target_of(name) != nullptr)) {
+        (std::ranges::contains(round.progress().ends, own->id, &wire::PromotedEnds::topic) ||
+         round.target_of(name) != nullptr)) {
       round.promoted.insert(name);
     } else if (is_by_name ||
                (!has_promoted_topics(round) && link_selects(round.link, name, topic))) {

@@ -37,9 +37,13 @@ struct FollowedGroup {
   std::set<std::string> other_topics = {};
   std::optional<GroupOwner> owner = {};  ///< nothing if the round has failed to find out
   std::string conflict = {};             ///< with kBoth, for people
-  /// Where its offset is past the copy's end, with the offset that it got here instead.
-  std::map<SourcePartition, std::optional<Offset>> capped = {};
-  bool is_behind = false;  ///< the queue's newest state is not copied yet
+  bool is_behind = false;                ///< its newest position is not copied yet
+  bool has_collision = false;            ///< something else has its name here, so it is not copied
+};
+
+struct LocalGroup {
+  int64_t used_ms = 0;  ///< it changes with each commit
+  bool has_members = false;
 };
 
 struct SyncRound {
@@ -54,6 +58,8 @@ struct SyncRound {
   SharedView view = {};
   /// The source's topics that have a copy, or would get one.
   std::set<std::string> topics = {};
+  /// Copies that `topics` lacks, and that have not stopped. No progress follows while there is one.
+  std::set<std::string> waiting_topics = {};
   /// Those that were promoted by name. The groups that are left at the source still follow in them.
   std::set<std::string> promoted = {};
   /// Existing topics that the plan would make copies.
@@ -65,10 +71,14 @@ struct SyncRound {
   std::set<std::string> unverified = {};
   /// Whether both clusters can exchange LinkState. Nothing if the source has not told.
   std::optional<bool> serves_state = {};
+  bool serves_cuts = false;  ///< and this cluster can store them
   /// The source keeps some of their records elsewhere, and does not count those in their sizes.
   std::set<std::string> tiered = {};
   std::vector<wire::CopyReport> reports = {};
   std::map<SourcePartition, Offset> copied_ends = {}, source_ends = {};
+  /// The copies that have transactions to commit, with their ends.
+  std::map<wire::TopicPartition, Offset> unsettled = {};
+  std::map<std::string, LocalGroup> local_groups = {};
   /// By group or queue, a digest of its offsets at the source.
   std::map<std::string, uint64_t> positions = {};
   std::map<std::string, FollowedGroup> groups = {};
@@ -76,11 +86,13 @@ struct SyncRound {
   std::vector<LinkObstacle> failures = {};
   /// Consumers could skip or repeat records after a promotion.
   std::vector<LinkObstacle> doubts = {};
+  std::vector<std::string> collisions = {};  ///< of names, in the plan of a new link
   /// A step has failed for a passing reason, so the findings may lack some that still hold.
   bool is_partial = false;
   /// A step has run out of time, and a later round continues it.
   std::string unfinished = {};
   LinkFindings findings = {};
+  bool is_noting_queues = false;  ///< for LinkLock
 
   void note(const std::string& line) { add_link_line(findings.notes, line); }
   /// Something should follow the source, and will not until an operator acts.
@@ -110,8 +122,25 @@ struct SyncRound {
     return attempt(subject.text(), std::move(step), subject);
   }
   Async<> probe_state() {
-    AWAIT_ASSIGN(serves_state, serves_link_state(client, view, topics));
+    AWAIT_ASSIGN(const ServedState served, probe_link_state(client, view, topics));
+    serves_state = served != ServedState::kNothing;
+    serves_cuts =
+        served == ServedState::kCuts && context.catalog.feature_level() >= kLevelTypedLinks;
     co_return {};
+  }
+  Async<> change(wire::ChangeLink::Transition transition) {
+    return context.change({link.name, link.id, std::move(transition)});
+  }
+  /// Updates `copied_ends` and `unsettled`.
+  void take_ends(const std::vector<wire::CopyReport>& all) {
+    for (const wire::CopyReport& one : all) {
+      const CatalogTopic* topic = context.catalog.topic(one.where.topic);
+      if (topic == nullptr || one.end < 0 || copy_of(topic->name) == nullptr) continue;
+      const Offset end{static_cast<uint64_t>(one.end)};
+      if (one.unsettled > 0) unsettled[one.where] = end;
+      const auto known = copied_ends.find(source_partition(context.catalog, one.where));
+      if (known != copied_ends.end()) known->second = end;
+    }
   }
   /// As the state of a queue names the link.
   uint64_t link_number() const { return parse_decimal<uint64_t>(link.id).value_or(0); }
@@ -120,6 +149,12 @@ struct SyncRound {
   }
   bool has_groups_in(const std::string& topic) const {
     return topics.contains(topic) || promoted.contains(topic);
+  }
+  /// Whether an earlier round's position of this group or queue may still be copied.
+  bool may_copy(const std::string& name, bool is_queue) const {
+    const auto group = groups.find(name);
+    return group != groups.end() && group->second.is_queue == is_queue &&
+           !group->second.has_collision && !is_promoted(LinkSubject::group(name));
   }
   std::set<std::string> followed_groups() const {
     std::set<std::string> names;

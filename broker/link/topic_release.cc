@@ -9,20 +9,37 @@
 namespace strandlog::broker {
 namespace {
 
+using Step = wire::LinkStepRequest::Step;
+
 constexpr size_t kReleasesAtOnce = 32;
 constexpr int64_t kMaxExpiryDelayMs = 86'400'000;
 
 // A leader reports only once it knows that the link has ended, so these ends are final.
-Async<std::vector<wire::CopyReport>> final_reports(LinkContext& context, TopicId id) {
-  wire::LinkStepRequest request;
+Async<std::vector<wire::CopyReport>> final_reports(LinkContext& context, TopicId id, Step step) {
+  wire::LinkStepRequest request{step};
+  if (context.catalog.topic(id) == nullptr) co_return Error{Code::kStale, "the topic was deleted"};
   for (uint32_t i = 0; i < context.catalog.topic(id)->partitions.size(); ++i)
     request.partitions.push_back({id, i});
   auto asking = context.ask_leaders(std::move(request));
   auto reports = co_await asking;
   for (const wire::CopyReport& one : reports) {
-    if (!one.is_settled)
+    if (!one.is_settled || (step != Step::kReport && one.is_pending) ||
+        (step == Step::kAbort && one.unsettled > 0))
       co_return Error{Code::kBusy,
                       name_of(context.catalog, one.where) + " has no leader, or no majority"};
+  }
+  co_return reports;
+}
+
+// A reversal must learn of an abort, so that is stored first.
+Async<std::vector<wire::CopyReport>> end_transactions(LinkContext& context, TopicId id,
+                                                      std::string aborted) {
+  std::vector<wire::CopyReport> reports;
+  for (const Step step : {Step::kReport, Step::kSettle, Step::kAbort}) {
+    if (step == Step::kAbort)
+      AWAIT_TRY(context.call(plan_copied_digest(context.catalog, id, aborted)));
+    AWAIT_ASSIGN(reports, final_reports(context, id, step));
+    if (std::ranges::max(reports, {}, &wire::CopyReport::unsettled).unsettled == 0) break;
   }
   co_return reports;
 }
@@ -69,17 +86,23 @@ Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
   if (context.catalog.topic(id) == nullptr) co_return {};
   const LinkProgress& progress = progress_of_link(context.catalog, link.name);
   const auto promoted = progress.topics.find(context.catalog.topic(id)->name);
-  const bool is_complete =
-      (link.state == LinkRow::State::kPromoted && progress.ends.contains(id)) ||
-      (promoted != progress.topics.end() && promoted->second.id == id);
-  AWAIT_ASSIGN(const auto reports, final_reports(context, id));
+  bool is_complete = link.state == LinkRow::State::kPromoted &&
+                     std::ranges::contains(progress.ends, id, &wire::PromotedEnds::topic);
+  if (promoted != progress.topics.end() && promoted->second.id == id) {
+    is_complete = !promoted->second.has_failed_over;
+    link.unseen_ms = promoted->second.unseen_ms;
+    link.max_lag = promoted->second.max_lag;
+  }
+  const std::string aborted = kAbortedByFailover + link.id;
+  AWAIT_ASSIGN(const auto reports, end_transactions(context, id, aborted));
   std::vector<Offset> ends;
   ends.reserve(reports.size());
   for (const wire::CopyReport& one : reports) ends.push_back({static_cast<uint64_t>(one.end)});
   if (std::ranges::max(reports, {}, &wire::CopyReport::expiring).expiring > 0)
     AWAIT_TRY(delay_expiry(context, id));
   AWAIT_TRY(hold_unread(context, id, ends));
-  AWAIT_TRY(record_copied_ends(context, id, ends));
+  if (copied_digest(context.catalog, id) != aborted)
+    AWAIT_TRY(record_copied_ends(context, id, ends));
   if (!is_complete && !is_mutant(Mutant::kFailoverReusesOffsets))
     AWAIT_TRY(prepare_jump(context, id, link, std::move(ends)));
   const CatalogTopic* topic = context.catalog.topic(id);

@@ -40,43 +40,21 @@ SettingMap findings_to_store(const Catalog& catalog, const CatalogTopic& topic,
   return found.configs();
 }
 
-Async<> copy_log_starts(SyncRound& round, std::vector<SourcePartition> partitions) {
-  auto listing =
-      round.client.list_offsets(round.view, std::move(partitions), SourceClient::kEarliest);
-  const auto starts = co_await listing;
-  StateImage image;
-  for (const auto& [name, start] : starts.found) {
-    const CatalogTopic* copy = round.copy_of(name.topic);
-    const auto end = round.copied_ends.find(name);
-    if (copy == nullptr || end == round.copied_ends.end()) continue;
-    // The source's start and its groups' offsets would pass records that only the copy has.
-    if (starts_after_recovery(round.link.cluster, start, end->second)) {
-      round.copied_ends.erase(end);
-      continue;
-    }
-    if (std::cmp_greater_equal(name.index, copy->partitions.size()) ||
-        start <= copy->partitions[name.index].deleted_below)
-      continue;
-    if (image.topics.empty() || image.topics.back().name != name.topic)
-      image.topics.push_back({{}, name.topic});
-    image.topics.back().partitions.resize(name.index + 1);
-    image.topics.back().partitions.back().deleted_below = std::min(start, end->second);
-  }
-  AWAIT_TRY(apply_image(round, image, {}, StateKind::Id::kLogStarts));
-  co_return starts.error ? Result<void>(*starts.error) : Result<void>();
+bool is_brokers_own_topic(const std::string& name) {
+  static const std::vector<std::string> kPatterns = split_list(kBrokersOwnTopics);
+  return matches_glob(kPatterns, name);
 }
 
 }  // namespace
 
-bool matches_glob(const std::string& patterns, const std::string& name) {
-  return std::ranges::any_of(split_list(patterns), [&](const std::string& pattern) {
+bool matches_glob(const std::vector<std::string>& patterns, const std::string& name) {
+  return std::ranges::any_of(patterns, [&](const std::string& pattern) {
     return fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
   });
 }
 
 bool link_selects(const LinkRow& link, const std::string& name, const SourceView::Topic& topic) {
-  return !topic.is_internal && !matches_glob(kBrokersOwnTopics, name) &&
-         !matches_glob(link.excluded, name) &&
+  return !topic.is_internal && !is_brokers_own_topic(name) && !matches_glob(link.excluded, name) &&
          (link.topics.empty() || matches_glob(link.topics, name));
 }
 
@@ -88,17 +66,25 @@ void TopicSync::choose(SyncRound& round) {
   due_.clear();
   const std::string after = std::exchange(last_read_, "");
   size_t in_turn = 0;
-  for (const auto& [name, topic] : round.view->topics) {
-    const CatalogTopic* copy = round.context.catalog.topic_named(name);
+  std::set<std::string> failed_over;
+  for (const auto& [name, id] : round.context.catalog.topic_names()) {
+    const CatalogTopic* copy = round.context.catalog.topic(id);
     if (round.is_promoted(LinkSubject::topic(name))) {
-      if (round.target_of(name) != nullptr) round.promoted.insert(name);
+      if (round.target_of(name) != nullptr && round.view->topics.contains(name))
+        round.promoted.insert(name);
+      if (round.progress().topics.at(name).has_failed_over) failed_over.insert(name);
       continue;
     }
-    if (!is_linked_by(copy, round.link) || CopyState::of(*copy).stopped_at) continue;
-    if (const auto same = round.view->check_original(*copy); !same.ok()) {
-      if (!is_retriable(same.error().code)) round.gap("topic " + name + ": " + same.error().text);
+    if (!is_linked_by(copy, round.link)) continue;
+    // One stale broker can omit it, so only the leaders' reports make it leave the cut.
+    const Result<void> same = round.view->check_original(*copy);
+    if (!same.ok() && !is_retriable(same.error().code))
+      round.gap("topic " + name + ": " + same.error().text);
+    if (!same.ok() || CopyState::of(*copy).stopped_at) {
+      round.waiting_topics.insert(name);
       continue;
     }
+    const SourceView::Topic& topic = round.view->topics.at(name);
     round.topics.insert(name);
     if (!link_selects(round.link, name, topic))
       round.note("topic " + name +
@@ -109,7 +95,7 @@ void TopicSync::choose(SyncRound& round) {
       due_.push_back(name);
   }
   for (const auto& [name, topic] : round.view->topics) {
-    if (!topic.is_internal && matches_glob(kBrokersOwnTopics, name))
+    if (!topic.is_internal && is_brokers_own_topic(name))
       round.note("not copied: topic " + name + ", which belongs to the source's brokers");
     if (is_linked_by(round.context.catalog.topic_named(name), round.link) ||
         !link_selects(round.link, name, topic) || round.is_promoted(LinkSubject::topic(name)))
@@ -117,12 +103,16 @@ void TopicSync::choose(SyncRound& round) {
     const Result<void> possible =
         round.adopted.contains(name) ? Result<void>() : check_new_copy(round, name, topic);
     round.check(LinkSubject::topic(name), possible);
+    if (!possible.ok() && is_retriable(possible.error().code)) round.waiting_topics.insert(name);
     if (!possible.ok()) continue;
     round.topics.insert(name);
     due_.push_back(name);
   }
   add_link_names(round.findings.notes, "these topics were promoted, and no longer follow",
                  round.promoted);
+  add_link_names(round.findings.notes,
+                 "these topics have failed over, and can lack records and parts of transactions",
+                 failed_over);
 }
 
 Async<> TopicSync::follow_topics(SyncRound& round) {
@@ -174,7 +164,8 @@ Async<> TopicSync::follow(SyncRound& round, std::vector<std::string> names) {
   co_return {};
 }
 
-Async<> TopicSync::follow_partitions(SyncRound& round, uint64_t verification) {
+Async<> TopicSync::follow_partitions(SyncRound& round, uint64_t verification,
+                                     const std::map<SourcePartition, Offset>& starts) {
   using enum wire::LinkStepRequest::Step;
   const Catalog& catalog = round.context.catalog;
   auto asking = round.context.ask_leaders({verification == 0 ? kReport : kVerify, 0,
@@ -183,24 +174,31 @@ Async<> TopicSync::follow_partitions(SyncRound& round, uint64_t verification) {
   for (const wire::CopyReport& report : round.reports) {
     const CatalogTopic* topic = catalog.topic(report.where.topic);
     if (topic == nullptr || round.copy_of(topic->name) == nullptr) continue;
-    if (report.has_diverged) round.topics.erase(topic->name);
+    // Progress cannot wait for it, or none would ever follow again.
+    if ((report.has_diverged || report.is_stopped || CopyState::of(*topic).stopped_at) &&
+        round.topics.erase(topic->name) + round.waiting_topics.erase(topic->name) > 0)
+      round.gap("offsets and jobs no longer wait for topic " + topic->name +
+                ", which has stopped: a failover can lack their results, and parts of "
+                "transactions, in it");
     if (SettingMap found = findings_to_store(catalog, *topic, report); !found.empty())
       AWAIT_TRY(round.context.call(wire::AlterTopicRequest{topic->name, std::move(found), {}}));
   }
-  std::vector<SourcePartition> partitions;
   for (const wire::CopyReport& report : round.reports) {
     const CatalogTopic* topic = catalog.topic(report.where.topic);
     if (topic == nullptr || !round.topics.contains(topic->name) || report.end < 0) continue;
     // The start and the offsets of a log that is shorter than its copy belong to other records.
     if (report.source_end < report.end) continue;
-    partitions.push_back(source_partition(catalog, report.where));
-    round.copied_ends[partitions.back()] = {static_cast<uint64_t>(report.end)};
+    const SourcePartition name = source_partition(catalog, report.where);
+    const Offset end{static_cast<uint64_t>(report.end)};
+    // The source's start and its groups' offsets would pass records that only the copy has.
+    if (starts.contains(name) && !starts_after_recovery(round.link.cluster, starts.at(name), end))
+      round.copied_ends[name] = end;
   }
+  round.take_ends(round.reports);
   for (const auto& [name, topic] : round.progress().topics) {
     for (int32_t i = 0; round.promoted.contains(name) && i < std::ssize(topic.ends); ++i)
       round.copied_ends[{name, i}] = topic.ends[i];
   }
-  AWAIT_TRY(copy_log_starts(round, std::move(partitions)));
   co_return {};
 }
 

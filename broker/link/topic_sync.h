@@ -8,8 +8,7 @@ namespace strandlog::broker {
 
 constexpr size_t kMaxLinkedTopics = 10'000;
 
-/// `patterns` are separated by commas.
-bool matches_glob(const std::string& patterns, const std::string& name);
+bool matches_glob(const std::vector<std::string>& patterns, const std::string& name);
 /// Whether the link's patterns choose it, and it does not belong to the source's brokers.
 bool link_selects(const LinkRow& link, const std::string& name, const SourceView::Topic& topic);
 /// Its configs make a topic a copy of this one.
@@ -24,8 +23,10 @@ class TopicSync {
   void choose(SyncRound& round);
   /// Creates the new ones. Of the existing ones, an ordinary round reads 200 in turn.
   Async<> follow_topics(SyncRound& round);
-  /// Sets the round's `reports` and ends, stores what the leaders have found, and moves log starts.
-  static Async<> follow_partitions(SyncRound& round, uint64_t verification);
+  /// Sets the round's `reports` and ends, and stores what the leaders have found. `starts` are the
+  /// source's.
+  static Async<> follow_partitions(SyncRound& round, uint64_t verification,
+                                   const std::map<SourcePartition, Offset>& starts);
 
  private:
   Async<> follow(SyncRound& round, std::vector<std::string> names);

@@ -8,17 +8,10 @@ namespace strandlog::broker {
 namespace {
 
 using UnreadHolds = std::map<TopicId, UnreadHold>;
-/// The lowest position of any group or queue.
-using ReadPositions = std::map<wire::TopicPartition, Offset>;
-
-void lower_position(ReadPositions& positions, const wire::TopicPartition& where, Offset offset) {
-  Offset& lowest = positions.try_emplace(where, offset).first->second;
-  lowest = std::min(lowest, offset);
-}
 
 // A group that reads a topic begins at the log start in the partitions in which it has no offset.
-Async<> add_group_positions(LinkContext& context, const UnreadHolds& holds,
-                            ReadPositions& positions) {
+Async<> lower_to_group_offsets(LinkContext& context, const UnreadHolds& holds,
+                               PartitionOffsets& positions) {
   AWAIT_ASSIGN(const auto groups, list_local_groups(context));
   std::vector<std::string> names;
   names.reserve(groups.size());
@@ -31,35 +24,39 @@ Async<> add_group_positions(LinkContext& context, const UnreadHolds& holds,
         by_topic[one.where.topic][one.where.partition] = one.offset;
     }
     for (auto& [topic, committed] : by_topic) {
-      for (const auto& [partition, end] : holds.at(topic).ends)
-        lower_position(positions, {topic, partition}, committed[partition]);
+      for (const auto& [partition, end] : holds.at(topic).ends) {
+        Offset& lowest = positions.at({topic, partition});
+        lowest = std::min(lowest, committed[partition]);
+      }
     }
-  }
-  co_return {};
-}
-
-Async<> add_queue_positions(LinkContext& context, const UnreadHolds& holds,
-                            ReadPositions& positions) {
-  std::map<std::string, wire::QueueOffsetsRequest> requests;
-  for (const auto& [topic, queues] : queues_by_topic(context.catalog.configs())) {
-    if (!holds.contains(topic)) continue;
-    for (const auto& [queue, id] : queues) {
-      requests[queue].queue = queue;
-      for (const auto& [partition, end] : holds.at(topic).ends)
-        requests[queue].items.push_back({{topic, partition}});
-    }
-  }
-  for (auto& request : requests) {
-    auto asking =
-        context.router.ask_leaders<wire::QueueOffsetsAnswer>(std::move(request.second), {});
-    const auto items = co_await asking;
-    for (const auto& item : items)
-      lower_position(positions, item.where, item.error ? Offset{} : item.start);
   }
   co_return {};
 }
 
 }  // namespace
+
+Task<std::set<std::string>> lower_to_queue_starts(LinkContext& context, PartitionOffsets& offsets) {
+  std::map<std::string, wire::QueueOffsetsRequest> requests;
+  QueuesByTopic queues = queues_by_topic(context.catalog.configs());
+  for (const auto& [where, offset] : offsets) {
+    for (const auto& [queue, id] : queues[where.topic])
+      requests.try_emplace(queue, wire::QueueOffsetsRequest{queue})
+          .first->second.items.push_back({where});
+  }
+  std::set<std::string> holding;
+  for (auto& request : requests) {
+    if (!check_queue_not_linked(context.catalog, request.first).ok()) continue;
+    auto asking =
+        context.router.ask_leaders<wire::QueueOffsetsAnswer>(std::move(request.second), {});
+    const auto items = co_await asking;
+    for (const auto& item : items) {
+      const Offset start = item.error ? Offset{} : item.start;
+      if (start < offsets.at(item.where)) holding.insert(request.first);
+      offsets.at(item.where) = std::min(offsets.at(item.where), start);
+    }
+  }
+  co_return holding;
+}
 
 Async<> hold_unread(LinkContext& context, TopicId topic, std::vector<Offset> ends) {
   const CatalogTopic* found = context.catalog.topic(topic);
@@ -91,14 +88,17 @@ Async<> release_read_holds(LinkContext& context) {
     one = holds.erase(one);
   }
   if (holds.empty()) co_return {};
-  ReadPositions positions;
-  AWAIT_TRY(add_group_positions(context, holds, positions));
-  AWAIT_TRY(add_queue_positions(context, holds, positions));
+  PartitionOffsets positions;
+  for (const auto& [topic, hold] : holds) {
+    for (const auto& [partition, end] : hold.ends) positions[{topic, partition}] = end;
+  }
+  AWAIT_TRY(lower_to_group_offsets(context, holds, positions));
+  auto lowering = lower_to_queue_starts(context, positions);
+  (void)co_await lowering;
   for (const auto& one : holds) {
     UnreadHold left = one.second;
     std::erase_if(left.ends, [&](const auto& end) {
-      const auto lowest = positions.find({one.first, end.first});
-      return lowest == positions.end() || lowest->second >= end.second;
+      return positions.at({one.first, end.first}) >= end.second;
     });
     const UnreadHold* stored = unread_hold(catalog, one.first);
     if (stored != nullptr && *stored == one.second && left != one.second)

@@ -4,15 +4,13 @@
 #include "broker/common/task_group.h"
 #include "broker/link/group_owners.h"
 #include "broker/link/image_apply.h"
-#include "broker/link/topic_sync.h"
 #include "broker/queue/delivery_state.h"
 
 namespace strandlog::broker {
 namespace {
 
 constexpr size_t kQueuesAtOnce = 16, kDeliveryBytesPerRequest = 4u << 20;
-constexpr int64_t kAwaitQueueRecordsMs = 300, kLongQueueWaitMs = 60'000, kCopyJobsMs = 3000;
-constexpr int64_t kAwaitTransactionsMs = 4000;
+constexpr int64_t kCopyJobsMs = 3000;
 
 /// A partition in which nothing has happened does not count, so that a new one changes nothing.
 Result<uint64_t> digest_of_queue(const SyncRound& round, const SourceState::Queue& queue) {
@@ -32,54 +30,6 @@ Result<uint64_t> digest_of_queue(const SyncRound& round, const SourceState::Queu
       digest += wire::queue_hash(partition.text() + " " + std::to_string(state.progress_digest()));
   }
   return digest;
-}
-
-/// The first partition whose copy has not reached its end. A topic that has stopped does not count.
-std::optional<SourcePartition> first_behind(const SyncRound& round,
-                                            const std::map<SourcePartition, Offset>& ends) {
-  for (const auto& [partition, end] : ends) {
-    const auto copied = round.copied_ends.find(partition);
-    if (round.topics.contains(partition.topic) &&
-        (copied == round.copied_ends.end() || copied->second < end))
-      return partition;
-  }
-  return std::nullopt;
-}
-
-/// Lowers the ends of the copies that have all the records which an open transaction lets them
-/// have.
-void skip_open_transactions(SyncRound& round, std::map<SourcePartition, Offset>& ends) {
-  const Catalog& catalog = round.context.catalog;
-  std::set<std::string> topics;
-  for (const wire::CopyReport& one : round.reports) {
-    if (one.unstable == 0 || !one.is_checked || !one.problem.empty() ||
-        one.end + static_cast<int64_t>(one.unstable) < one.source_end ||
-        catalog.topic(one.where.topic) == nullptr)
-      continue;
-    const auto end = ends.find(source_partition(catalog, one.where));
-    const Offset copied{static_cast<uint64_t>(one.end)};
-    if (end == ends.end() || end->second <= copied) continue;
-    end->second = copied;
-    topics.insert(end->first.topic);
-  }
-  add_link_names(round.findings.notes,
-                 "after a failover, finished jobs can lack what they wrote behind the open "
-                 "transactions of these topics",
-                 topics);
-}
-
-Async<> refresh_copied_ends(SyncRound& round) {
-  const Catalog& catalog = round.context.catalog;
-  AWAIT_TRY(round.context.pause(kAwaitQueueRecordsMs));
-  auto asking = round.context.ask_leaders({.partitions = linked_partitions(catalog, round.link)});
-  const std::vector<wire::CopyReport> reports = co_await asking;
-  for (const wire::CopyReport& one : reports) {
-    if (one.end < 0 || catalog.topic(one.where.topic) == nullptr) continue;
-    const auto known = round.copied_ends.find(source_partition(catalog, one.where));
-    if (known != round.copied_ends.end() && round.topics.contains(known->first.topic))
-      known->second = {static_cast<uint64_t>(one.end)};
-  }
-  co_return {};
 }
 
 /// Of its partitions in the link's topics.
@@ -130,6 +80,24 @@ Async<bool> follow_queue_deletion(SyncRound& round, std::string queue) {
   co_return true;
 }
 
+// The mark says that a start offset here comes from the source. A new subscription's does not.
+Async<> forget_start_offsets(SyncRound& round, const QueueCapture& capture) {
+  transition::NoteQueues next{round.progress().queues, round.progress().queue_starts};
+  const size_t forgotten = std::erase_if(next.starts, [&](const auto& one) {
+    const auto queue = capture.state.queues.find(one.first);
+    const auto is_new = [&](const auto& delivery) {
+      const CatalogTopic* topic = round.target_of(delivery.first.topic);
+      return topic != nullptr && !find_subscription(round.context.catalog, one.first, topic->id);
+    };
+    return queue == capture.state.queues.end() ||
+           std::ranges::any_of(queue->second.deliveries, is_new);
+  });
+  if (forgotten > 0) AWAIT_TRY(round.change(std::move(next)));
+  co_return {};
+}
+
+}  // namespace
+
 Async<> follow_queue_deletions(SyncRound& round, const SourceState& state) {
   const Catalog& catalog = round.context.catalog;
   const std::vector<std::string> queues = queue_names(catalog);
@@ -153,31 +121,29 @@ Async<> follow_queue_deletions(SyncRound& round, const SourceState& state) {
   co_return {};
 }
 
-}  // namespace
-
-Async<> WholeQueues::capture(SyncRound& round) {
-  fresh_.reset();
+Async<> WholeQueues::capture(SyncRound& round, SourceMoment& moment) {
   if (round.serves_state != true) co_return {};
   kafka::LinkStateRequest request{{round.topics.begin(), round.topics.end()}};
   request.topics.insert(request.topics.end(), round.promoted.begin(), round.promoted.end());
   AWAIT_ASSIGN(SourceState state, read_source_state(round.client, std::move(request)));
-  fresh_ = {std::move(state)};
-  for (const auto& [name, queue] : fresh_->state.queues) {
+  QueueCapture& fresh = moment.queues.emplace(std::move(state));
+  for (const auto& [name, queue] : fresh.state.queues) {
     if (round.is_promoted(LinkSubject::group(name)) || (queue.deliveries.empty() && !queue.problem))
       continue;
     const Result<uint64_t> digest = digest_of_queue(round, queue);
     round.check("queue " + name, digest, LinkSubject::group(name));
-    if (digest.ok()) fresh_->digests[name] = *digest;
+    if (digest.ok()) fresh.digests[name] = *digest;
   }
   co_return {};
 }
 
-void WholeQueues::list_queues(SyncRound& round, const Capture& capture) {
+void WholeQueues::list(SyncRound& round, const QueueCapture& capture) {
   for (const auto& [name, digest] : capture.digests) {
     // A queue that the listing of groups has missed may have members.
     FollowedGroup& group = round.groups.try_emplace(name, FollowedGroup{true, true}).first->second;
     round.positions[name] = digest;
     group.digest = {digest};
+    group.is_behind = true;
     const SourceState::Queue& queue = capture.state.queues.at(name);
     for (const auto& [partition, delivery] : queue.deliveries) group.topics.insert(partition.topic);
     const std::string letters =
@@ -203,99 +169,45 @@ void WholeQueues::list_queues(SyncRound& round, const Capture& capture) {
     round.doubt_group(name, why);
     if (round.is_plan || missed_before.contains(name)) round.gap(why);
   }
-  if (held_)
-    std::erase_if(held_->digests,
-                  [&](const auto& one) { return !capture.state.queues.contains(one.first); });
   std::erase_if(copied_,
                 [&](const auto& one) { return !capture.state.queues.contains(one.first); });
 }
 
-Async<> WholeQueues::follow(SyncRound& round) {
-  std::optional<Capture> fresh = std::exchange(fresh_, std::nullopt);
-  if (!fresh) co_return {};
-  list_queues(round, *fresh);
-  if (!round.is_plan) AWAIT_TRY(follow_queue_deletions(round, fresh->state));
-  const std::map<std::string, uint64_t> digests = fresh->digests;
-  if (digests.empty()) held_.reset();
-  if (round.is_plan || digests.empty()) co_return {};
-  fresh->ends = round.source_ends;
-  fresh->since = round.context.turn.now;
-  if (fresh->ends.size() < partitions_at_source(*round.view, round.topics).size()) fresh.reset();
-  AWAIT_TRY(apply_reached(round, std::move(fresh)));
-  for (const auto& [name, digest] : digests) {
-    const GroupUse& use = copied_[name].use;
-    round.groups.at(name).is_behind = !use.is_used_here && use.copied_digest != GroupDigest{digest};
-    if (use.is_used_here || use.copied_digest) settle_group(round, name, use);
+void WholeQueues::settle(SyncRound& round) const {
+  for (const auto& [name, copied] : copied_) {
+    if ((copied.use.is_used_here || copied.use.copied_digest) && round.positions.contains(name) &&
+        round.may_copy(name, true))
+      settle_group(round, name, copied.use,
+                   copied.use.copied_digest == round.groups.at(name).digest);
   }
-  co_return {};
-}
-
-// Under traffic, the copies never reach the newest ends, but soon those of the held state.
-Async<> WholeQueues::apply_reached(SyncRound& round, std::optional<Capture> fresh) {
-  if (fresh && first_behind(round, fresh->ends)) AWAIT_TRY(refresh_copied_ends(round));
-  if (fresh && !first_behind(round, fresh->ends)) held_ = std::exchange(fresh, std::nullopt);
-  if (!held_) held_ = std::exchange(fresh, std::nullopt);
-  if (!held_) co_return {};
-  if (round.context.turn.now >= held_->since.plus_ms(kAwaitTransactionsMs))
-    skip_open_transactions(round, held_->ends);
-  if (const auto behind = first_behind(round, held_->ends)) {
-    const std::string until = " until topic " + behind->topic + " has caught up";
-    if (std::ranges::any_of(held_->digests, [&](const auto& one) {
-          return !is_queue(round.context.catalog, one.first);
-        })) {
-      round.note("the queues are not copied, or have an old state," + until);
-    } else if (round.context.turn.now >= held_->since.plus_ms(kLongQueueWaitMs)) {
-      round.gap("the queues have an old state" + until);
-    }
-    co_return {};
-  }
-  const Capture reached = *std::exchange(held_, std::move(fresh));
-  AWAIT_TRY(apply(round, reached));
-  co_return {};
-}
-
-// The mark says that a start offset here comes from the source. A new subscription's does not.
-Async<> WholeQueues::forget_start_offsets(SyncRound& round, const Capture& capture) {
-  const Catalog& catalog = round.context.catalog;
-  std::vector<std::string> queues;
-  for (const auto& one : round.progress().queues) {
-    const std::string& name = one.first;
-    const auto queue = capture.state.queues.find(name);
-    const auto is_new = [&](const auto& delivery) {
-      const CatalogTopic* topic = round.target_of(delivery.first.topic);
-      return topic != nullptr && !find_subscription(catalog, name, topic->id);
-    };
-    if (queue == capture.state.queues.end() ||
-        std::ranges::any_of(queue->second.deliveries, is_new))
-      queues.push_back(name);
-  }
-  return round.context.change_row(plan_forgotten_queues(round.link.name, std::move(queues)));
 }
 
 // Before its first copy, a controller does not know whose configs a queue has.
-Async<> WholeQueues::find_local_use(SyncRound& round, const Capture& capture) {
-  for (const auto& one : capture.digests) {
-    const bool exists = is_queue(round.context.catalog, one.first);
-    if (!exists) copied_.erase(one.first);
-    if (!exists || !copied_[one.first].deliveries.empty() ||
-        round.is_promoted(LinkSubject::group(one.first)))
-      continue;
-    auto asking = ask_origins(round, one.first);
+Async<> WholeQueues::find_local_use(SyncRound& round, const std::vector<std::string>& names) {
+  for (const std::string& name : names) {
+    const bool exists = is_queue(round.context.catalog, name);
+    if (!exists) copied_.erase(name);
+    if (!exists || !copied_[name].deliveries.empty()) continue;
+    auto asking = ask_origins(round, name);
     const auto items = co_await asking;
-    copied_[one.first].use.is_used_here =
+    copied_[name].use.is_used_here =
         std::ranges::any_of(items, [&](const auto& item) { return round.is_taken_over(item); });
   }
   co_return {};
 }
 
-Async<> WholeQueues::apply(SyncRound& round, const Capture& capture) {
-  const Catalog& catalog = round.context.catalog;
+Async<> WholeQueues::apply(SyncRound& round, const QueueCapture& capture) {
+  std::vector<std::string> names;
+  for (const auto& [name, digest] : capture.digests) {
+    if (round.may_copy(name, true)) names.push_back(name);
+  }
+  if (names.empty()) co_return {};
   AWAIT_TRY(forget_start_offsets(round, capture));
-  AWAIT_TRY(find_local_use(round, capture));
+  AWAIT_TRY(find_local_use(round, names));
   LinkScope scope;
   std::set<std::string> shared;
-  for (const auto& [name, digest] : capture.digests) {
-    if (copied_[name].use.is_used_here || round.is_promoted(LinkSubject::group(name))) continue;
+  for (const std::string& name : names) {
+    if (copied_[name].use.is_used_here) continue;
     scope.groups.insert(name);
     if (reads_local_topic(round, name)) {
       shared.insert(name);
@@ -308,13 +220,10 @@ Async<> WholeQueues::apply(SyncRound& round, const Capture& capture) {
                  shared);
   AWAIT_TRY(apply_image(round, capture.state.image, scope, StateKind::Id::kQueues));
   AWAIT_TRY(round.context.confirm_catalog());
-  std::vector<std::string> names;
+  std::erase_if(names,
+                [&](const std::string& name) { return !is_queue(round.context.catalog, name); });
   TaskGroup<> copies(kQueuesAtOnce);
-  for (const auto& one : capture.digests) {
-    if (!is_queue(catalog, one.first) || round.is_promoted(LinkSubject::group(one.first))) continue;
-    names.push_back(one.first);
-    copies.add([&] { return copy_jobs(round, capture, one.first); });
-  }
+  for (const std::string& name : names) copies.add([&] { return copy_jobs(round, capture, name); });
   for (const std::string& name : names) {
     auto copying = copies.next();
     const Result<void> copied = co_await copying;
@@ -325,13 +234,13 @@ Async<> WholeQueues::apply(SyncRound& round, const Capture& capture) {
 }
 
 // An item without a delivery only asks whether a worker has taken the partition over.
-Async<> WholeQueues::copy_jobs(SyncRound& round, const Capture& capture, std::string name) {
+Async<> WholeQueues::copy_jobs(SyncRound& round, const QueueCapture& capture, std::string name) {
   const Catalog& catalog = round.context.catalog;
   Copied& copied = copied_[name];
   wire::QueueOffsetsRequest request{.queue = name,
                                     .catalog_index = catalog.applied().value,
                                     .copied_by = round.link_number(),
-                                    .keeps_finished = round.progress().queues.contains(name)};
+                                    .keeps_finished = round.progress().queue_starts.contains(name)};
   const uint64_t link = request.copied_by;
   std::vector<std::pair<SourcePartition, uint64_t>> sent;
   size_t largest = 1;

@@ -222,6 +222,26 @@ void JobIndex::count_due(const Schedule& schedule, int64_t wall_ms) {
     examine(std::prev(pages_.upper_bound(uncounted_.begin()->offset)), schedule, wall_ms);
 }
 
+uint64_t JobIndex::estimate_due(const Schedule& schedule, int64_t wall_ms) {
+  constexpr size_t kSampledPages = 16;
+  std::vector<Offset> pages;
+  uint64_t all = 0, sampled = 0, due = 0;
+  for (const auto& [first, page] : pages_) {
+    if (page.first_due.ms > wall_ms || page.last < schedule.begin) continue;
+    pages.push_back(first);
+    all += page.count;
+  }
+  for (size_t i = 0; i < pages.size(); i += (pages.size() - 1) / kSampledPages + 1) {
+    const Jobs& jobs = read(pages_.find(pages[i]));
+    if (jobs.empty()) return 0;
+    sampled += jobs.size();
+    due += static_cast<uint64_t>(std::ranges::count_if(jobs, [&](const ScheduledJob& job) {
+      return job.due_ms <= wall_ms && !job.is_behind && job.is_parked_in(schedule);
+    }));
+  }
+  return sampled == 0 ? 0 : due * all / sampled;
+}
+
 std::optional<int64_t> JobIndex::next_count_ms() const {
   return uncounted_.empty() ? std::nullopt : std::optional(uncounted_.begin()->ms);
 }

@@ -82,6 +82,8 @@ class JobIndex {
   std::optional<int64_t> next_count_ms() const;
   /// Without those that are behind their keys.
   uint64_t due_jobs() const { return due_jobs_; }
+  /// The same without leading. It reads only a few pages, and takes the others to be like those.
+  uint64_t estimate_due(const Schedule& schedule, int64_t wall_ms);
   /// It includes released jobs that it has not erased yet.
   uint64_t jobs() const { return jobs_; }
   /// Visits the parked jobs from `from` on, until `visit` returns false or it has read so many
@@ -127,10 +129,10 @@ class JobIndex {
   Offset end_;  ///< it has every parked job below it
   Pages pages_;
   uint64_t jobs_ = 0;
-  size_t unsaved_ = 0;  ///< the jobs from `head_.end` on
+  size_t unsaved_ = 0;                                       ///< the jobs from `head_.end` on
   std::unordered_map<uint64_t, ScheduledJob> unsaved_keys_;  // order never escapes
-  std::deque<std::pair<Offset, Jobs>> recent_;  ///< the pages that it has read last
-  Offset erased_to_;                            ///< in the current pass over the pages
+  std::deque<std::pair<Offset, Jobs>> recent_;               ///< the pages that it has read last
+  Offset erased_to_;                                         ///< in the current pass over the pages
   std::optional<Error> failure_;
   bool cannot_save_ = false;
 

@@ -1,6 +1,7 @@
 #include "broker/queue/queue_offsets.h"
 
 #include "broker/catalog/backup_rows.h"
+#include "broker/catalog/link_rows.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/queue/job_indexes.h"
 
@@ -65,6 +66,9 @@ Result<void> QueueOffsets::check(const ReplyTo& to,
     return Error{Code::kTooLarge, "a request can name at most 4096 partitions of a queue"};
   if ((request.exports || request.copied_by != 0) && to.principal.kind != Principal::Kind::kBroker)
     return Error{Code::kDenied, "only a link can copy the state of a queue"};
+  if ((request.resets || request.action > Action::kList) &&
+      to.principal.kind != Principal::Kind::kBroker)
+    TRY(check_queue_not_linked(context_.catalog, request.queue));
   if (request.resets && request.action != Action::kNone)
     return Error{Code::kInvalidArgument, "a reset cannot have another action"};
   size_t ranges = 0;

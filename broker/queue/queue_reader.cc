@@ -184,6 +184,14 @@ std::optional<QueueCounts> QueueReader::counts() const {
   if (!records) return std::nullopt;
   // The window counts every unread offset. The queue must not seem empty before it has read them.
   QueueCounts counts = window_.counts(high_watermark_);
+  // A link's copy releases no job, but its index follows the copied schedule.
+  if (const Schedule& schedule = window_.state().schedule; !index_ && !schedule.is_empty()) {
+    const uint64_t due = std::min(
+        counts.delayed,
+        context_.indexes->open(spec_.uid, name_)->estimate_due(schedule, context_.turn.wall_ms));
+    counts.waiting += due;
+    counts.delayed -= due;
+  }
   const uint64_t empty =
       high_watermark_.value - unread.value - *records - (knows_rest ? rest_.records : 0);
   if (empty > 0) counts.waiting = std::max(counts.waiting, empty + 1) - empty;

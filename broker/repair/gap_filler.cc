@@ -98,7 +98,8 @@ class GapFiller {
     const EntryHeader& header = entry.header;
     if (header.kind == EntryKind::kData) return take_batch(header, entry.body);
     const auto marker = marker_in(entry);
-    if (marker && doubtful_.erase(marker->producer) > 0) return run_.add_abort(header, *marker);
+    if (marker && header.record_count > 0 && doubtful_.erase(marker->producer) > 0)
+      return run_.add_abort(header, *marker);
     if (marker) whole_.erase(marker->producer);
     // A trim may list a compacted part that is lost.
     const bool stands_alone = marker || header.kind == EntryKind::kConfiguration ||

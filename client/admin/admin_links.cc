@@ -42,6 +42,7 @@ Result<std::vector<LinkDescription>> AdminCore::links(wire::LinkRequest request)
          link.problems,
          link.waits,
          {check.id, check.is_complete, check.partitions, check.records, check.differences}});
+    if (link.progress_age_ms >= 0) all.back().progress_age_ms = link.progress_age_ms;
     for (const wire::LinkedTopic& topic : link.topics)
       all.back().topics.push_back(describe_linked(topic));
   }

@@ -302,7 +302,7 @@ def test_users_need_consent_and_a_verified_source():
         c.wait_for("the user is copied", lambda: "app" in users_of(west))
 
 
-def test_health_reports_a_deleted_user_that_an_earlier_link_has_copied():
+def test_a_later_link_deletes_a_user_that_an_earlier_one_has_copied():
     with secure_pair(EXPORTS_USERS, {}) as (east, west):
         secure.create_user(east, "app", "read --topic=t")
         create = ("link", "create", "east", "--users", "--acls")
@@ -314,10 +314,8 @@ def test_health_reports_a_deleted_user_that_an_earlier_link_has_copied():
         east.on_cluster("user", "delete", "app")
 
         west.on_cluster(*create)
-        await_finding(west, "east", "deleted these users, which remain here from an earlier link: app")
-        await_condition(west, "earlier link")
-
-        west.on_cluster("user", "delete", "app")
+        c.wait_for("the user is deleted", lambda: "app" not in users_of(west))
+        assert "app" not in {acl["user"] for acl in west.json("acl", "list")}
         await_health(west)
 
 

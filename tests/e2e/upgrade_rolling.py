@@ -137,6 +137,38 @@ def test_a_link_of_the_old_release_continues(first):
         fail_over(source, standby)
 
 
+@pytest.mark.parametrize("has_failed_over", [False, True], ids=["half_promoted", "failed_over"])
+def test_a_link_that_the_old_release_has_ended_in_part_or_whole_continues(has_failed_over):
+    with OldClient() as source, OldClient() as standby:
+        for k in (source, standby):
+            start_linked(k, programs=OLD)
+        source.on_cluster("topic", "create", "moved")
+        source.produce("moved", b"old")
+        source.on_cluster("offsets", "set", "mover", "moved", "--to=1", "--yes")
+        begin_link(source, standby)
+        standby.on_cluster("link", "promote", "source", "--topics=moved", "--groups=mover", "--yes",
+                           "--quiet-for=0")
+        if has_failed_over:
+            standby.on_cluster("link", "failover", "source", "--yes")
+        before = standby.json("link", "status", "source")
+        for k in (standby, source):
+            k.stop()
+            start_linked(k)
+            c.wait_for("the level rises", lambda k=k: k.levels()[0] == [k.levels()[1]])
+
+        standby.produce("moved", b"new")
+        source.on_cluster("offsets", "set", "mover", "moved", "--to=0", "--yes")
+        if has_failed_over:
+            c.same(standby.json("link", "status", "source")["notes"], before["notes"])
+        else:
+            for offset in (3, 4):
+                advance_link(source, standby, offset)
+            fail_over(source, standby)
+        c.same(standby.json("offsets", "get", "mover")[0]["offset"], 1)
+        standby.on_cluster("link", "delete", "source")
+        c.same(standby.lines("moved"), [b"old", b"new"])
+
+
 @pytest.mark.parametrize("programs, cap", [(TOO_OLD, ()), (OLD, ("--feature.level.max=17",))],
                          ids=["too_old", "capped"])
 def test_a_running_cluster_below_the_floor_is_refused_and_keeps_running(programs, cap):

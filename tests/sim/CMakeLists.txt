@@ -135,6 +135,8 @@ strandlog_test(sim_test
     link_state_test.cc
     link_access_test.cc
     link_owners_test.cc
+    link_failover_test.cc
+    link_moments_test.cc
     recovered_commits_test.cc
     state_cluster.cc
     state_links_test.cc

@@ -139,12 +139,12 @@ void LinkedClusters::strike() {
   const uint64_t kind = dice.below(4);
   if (kind == 0) victim.lose_power({});
   if (kind == 1 && cluster.can_spare(victim)) victim.wipe();
-  is_cut = kind == 2;
+  is_cut = is_lost || kind == 2;
   for (const auto& other : cluster.brokers()) {
     if (kind == 3 && other.get() != &victim) cluster.network().cut(other->host(), victim.host());
   }
   schedule_.after_us(dice.between(100'000, 5'000'000), [this, &cluster, &victim] {
-    is_cut = false;
+    is_cut = is_lost;
     cluster.network().heal_all();
     victim.start();
     schedule_.after_us(dice.between(0, 4'000'000), [this] { strike(); });
@@ -205,10 +205,11 @@ void LinkedClusters::expect_reason(SimCluster& cluster, const std::string& text)
   expect(is_given, "health does not say \"" + text + "\", but: " + all);
 }
 
-LinkedClusters::Records LinkedClusters::read(SimCluster& cluster) {
+LinkedClusters::Records LinkedClusters::read(SimCluster& cluster,
+                                             const std::vector<Place>& places) {
   Records records;
   run(cluster, [&](client::Client& client) {
-    for (const Place& where : linked_places()) {
+    for (const Place& where : places) {
       auto consumer = client.consumer({}).value();
       const auto ends = consumer.ends({where});
       if (!ends.ok() ||
@@ -227,7 +228,7 @@ LinkedClusters::Records LinkedClusters::read(SimCluster& cluster) {
 }
 
 void LinkedClusters::compare(bool is_whole) {
-  const std::array<Records, 2> both = {read(east), read(west)};
+  const std::array<Records, 2> both = {read(east, linked_places()), read(west, linked_places())};
   std::array<std::map<std::string, std::string>, 2> tables;
   for (size_t side = 0; side < 2; ++side) {
     expect(!both[side].empty(), "a cluster has no record");

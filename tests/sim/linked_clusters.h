@@ -13,6 +13,7 @@ class LinkedClusters {
  public:
   using Link = client::LinkDescription;
   using Action = wire::LinkRequest::Action;
+  using Records = std::map<std::pair<Place, int64_t>, client::ConsumedRecord>;
 
   /// Changes the settings of east, and then those of west.
   using Configure = std::function<void(broker::BrokerConfig& config, bool is_east)>;
@@ -40,6 +41,8 @@ class LinkedClusters {
   /// Within a minute, some reason of `health` has this text.
   void expect_reason(SimCluster& cluster, const std::string& text);
 
+  /// The committed records.
+  Records read(SimCluster& cluster, const std::vector<Place>& places);
   /// I51: equal offsets hold equal records. With `is_whole`, both have the same records; in
   /// "keyed", the same newest value of each key.
   void compare(bool is_whole);
@@ -48,15 +51,13 @@ class LinkedClusters {
 
   Dice dice;
   bool is_cut = false;
+  bool is_lost = false;  ///< the faults leave the way between the clusters cut
   SourceScript script;
   SimCluster east, west;
 
  private:
-  using Records = std::map<std::pair<Place, int64_t>, client::ConsumedRecord>;
-
   SimCluster::Options options_with(SimCluster* source, size_t brokers, const Configure& configure);
   void strike();
-  Records read(SimCluster& cluster);
 
   bool has_faults_ = false;
   uint32_t processes_ = 0;

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "client/admin/log_trim.h"
 #include "tests/sim/linked_clusters.h"
 
 namespace strandlog::sim {
@@ -45,6 +46,9 @@ struct SmallLink : LinkedClusters {
     east.broker(1).start();
     append(values);
     is_cut = false;
+  }
+  void trim_source(int64_t start) {
+    EXPECT_TRUE(client::trim_logs(east.port(), {{{"plain", 0}, start}}, false, 30'000).ok());
   }
   void restart_copy() {
     west.run_ms(6000);

@@ -646,6 +646,11 @@ class STRANDLOG_API Admin {
                                        bool dry_run = false);
   /// Makes the topics writable without the source. The notes say what may be missing.
   Result<LinkDescription> fail_over_link(const std::string& name, bool dry_run = false);
+  /// The same for the topics that match these glob patterns, while the link copies the rest. They
+  /// keep every copied record, so transactions can be split.
+  Result<LinkDescription> fail_over_topics(const std::string& name,
+                                           const std::vector<std::string>& topics,
+                                           bool dry_run = false);
   /// kConflict while it has read-only topics.
   Result<void> delete_link(const std::string& name);
 

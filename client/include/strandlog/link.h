@@ -43,9 +43,9 @@ struct LinkDescription {
   struct Topic {
     std::string name;
     uint32_t partitions = 0;
-    std::optional<uint64_t> lag;  ///< in offsets; nothing: unknown
-    uint64_t lag_ms = 0;          ///< since the copy last had all that the source had
-    uint64_t bytes = 0;           ///< of one replica; in a plan, at the source
+    std::optional<uint64_t> lag;   ///< in offsets; nothing: unknown
+    uint64_t lag_ms = 0;           ///< since the copy last had all that the source had
+    uint64_t bytes = 0;            ///< of one replica; in a plan, at the source
     bool is_size_partial = false;  ///< in a plan: the source has not told all of it
   };
   struct Verification {
@@ -66,6 +66,8 @@ struct LinkDescription {
   std::vector<std::string> problems;
   std::vector<std::string> waits;  ///< why promote_link() has not promoted it
   Verification verification;
+  /// Since the source had the offsets and jobs that were copied last. Nothing: unknown.
+  std::optional<uint64_t> progress_age_ms = {};
 };
 
 }  // namespace strandlog::client

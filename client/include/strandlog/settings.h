@@ -14,7 +14,8 @@ namespace strandlog::client {
 struct TopicSetting {
   std::string name;
   std::string value;  ///< empty if it has none
-  /// topic, broker (set for the responding broker), cluster, file (that broker's) or default
+  /// topic, link (the default of a link's source), broker (set for the responding broker),
+  /// cluster, file (that broker's) or default
   std::string origin;
   bool has_effect = true;  ///< false: it is only stored, for Kafka's tools
 };

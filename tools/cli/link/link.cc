@@ -70,25 +70,29 @@ Result<Exit> report_end(Invocation& invocation, const client::LinkDescription& l
   return Exit::kDone;
 }
 
+// An empty variable in a script must not select the whole link.
+Result<std::vector<std::string>> named_patterns(const OptionValues& values, const char* option) {
+  if (!values.has(option)) return std::vector<std::string>();
+  if (values.list(option).empty())
+    return Error{Code::kInvalidArgument, std::string("--") + option + " is empty"};
+  return values.list(option);
+}
+
 Result<Exit> promote_link(Invocation& invocation) {
   const OptionValues& values = invocation.values;
   client::PromotionSpec spec;
-  for (const auto& [option, patterns] :
-       {std::pair("topics", &spec.topics), {"groups", &spec.groups}}) {
-    if (!values.has(option)) continue;
-    *patterns = values.list(option);
-    if (patterns->empty())
-      return Error{Code::kInvalidArgument, std::string("--") + option + " is empty"};
-  }
+  ASSIGN(spec.topics, named_patterns(values, "topics"));
+  ASSIGN(spec.groups, named_patterns(values, "groups"));
   ASSIGN(auto client, invocation.connect());
   ASSIGN(const auto link, LinkSteps(invocation, client.admin()).promote(!values.flag("yes"), spec));
   return report_end(invocation, link);
 }
 
 Result<Exit> fail_over_link(Invocation& invocation) {
+  ASSIGN(const auto topics, named_patterns(invocation.values, "topics"));
   ASSIGN(auto client, invocation.connect());
   ASSIGN(const auto link,
-         LinkSteps(invocation, client.admin()).fail_over(!invocation.values.flag("yes")));
+         LinkSteps(invocation, client.admin()).fail_over(!invocation.values.flag("yes"), topics));
   return report_end(invocation, link);
 }
 
@@ -162,11 +166,18 @@ std::vector<Command> link_commands() {
        .handler = promote_link},
       {.path = "link failover",
        .summary = "make the topics writable without the source, and say what may be missing",
-       .options = with_link_patience({yes}),
+       .options = with_link_patience(
+           {yes,
+            {.name = "topics",
+             .type = OptionType::kList,
+             .unit = "GLOB,…",
+             .help = "fail over only these topics, and go on copying the rest"}}),
        .positionals = {name},
-       .examples = {"strandlog link failover primary --yes"},
+       .examples = {"strandlog link failover primary --yes",
+                    "strandlog link failover primary --topics orders --yes"},
        .json = kLinkJson,
-       .exits = asking({missing, {Exit::kConflict, "the link was promoted"}}),
+       .exits = asking({{Exit::kNotFound, "there is no such link, or a pattern matches nothing"},
+                        {Exit::kConflict, "the link was promoted"}}),
        .handler = fail_over_link},
       {.path = "link reverse",
        .summary = "on the old source: make its topics copies of the cluster that has taken over",

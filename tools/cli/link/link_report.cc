@@ -12,6 +12,7 @@ Json link_json(const client::LinkDescription& link) {
   add_link_identity(shown, link);
   add_link_progress(shown, link.total, link.total.lag);
   shown.update({{"groups", link.groups}, {"topics", Json::array()}});
+  shown["progress_age_ms"] = link.progress_age_ms ? Json(*link.progress_age_ms) : Json();
   add_link_findings(shown, link);
   for (const auto& topic : link.topics)
     add_link_progress(shown["topics"].emplace_back(Json{{"topic", topic.name}}), topic, topic.lag);
@@ -36,7 +37,7 @@ std::string labelled_lines(const std::string& label, const std::vector<std::stri
 }  // namespace
 
 const char* const kLinkJson =
-    R"({"link","source","state","partitions","lag","lag_ms","bytes","groups","topics":[{"topic","partitions","lag","lag_ms","bytes"}],"notes","problems","waits"})";
+    R"({"link","source","state","partitions","lag","lag_ms","bytes","groups","topics":[{"topic","partitions","lag","lag_ms","bytes"}],"progress_age_ms","notes","problems","waits"})";
 
 std::string lag_text(const client::LinkDescription::Topic& topic) {
   return topic.lag ? counted(*topic.lag, "offset") : "unknown";
@@ -56,6 +57,9 @@ Report link_report(const client::LinkDescription& link) {
                     (link.total.is_size_partial ? "at least " : "") +
                     human_bytes(link.total.bytes) + ", and the offsets of " +
                     counted(link.groups, "group") + "\n";
+  if (link.state == "copying" && link.groups > 0 && link.progress_age_ms)
+    report.table += "the copied offsets and jobs are " +
+                    fixed(static_cast<double>(*link.progress_age_ms) / 1000, 1) + " s old\n";
   std::vector<std::string> waits = link.waits;
   for (const std::string& problem : link.problems) std::erase(waits, problem);
   report.table += labelled_lines("note", link.notes) + labelled_lines("problem", link.problems) +

@@ -201,9 +201,13 @@ Result<void> LinkSteps::await_rights() {
   return {};
 }
 
-Result<LinkSteps::Link> LinkSteps::fail_over(bool dry_run) {
-  auto begun = lift(admin_.fail_over_link(name_, dry_run));
-  return dry_run || !begun.ok() ? begun : await_release();
+Result<LinkSteps::Link> LinkSteps::fail_over(bool dry_run, const std::vector<std::string>& topics) {
+  auto begun = lift(topics.empty() ? admin_.fail_over_link(name_, dry_run)
+                                   : admin_.fail_over_topics(name_, topics, dry_run));
+  if (dry_run || !begun.ok()) return begun;
+  ASSIGN(Link link, await_release({.topics = topics}));
+  if (!topics.empty()) link.notes = begun->notes;  // only that response says what they lack
+  return link;
 }
 
 Result<LinkSteps::Link> LinkSteps::await_release(const client::PromotionSpec& spec) {

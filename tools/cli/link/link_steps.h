@@ -31,7 +31,7 @@ class LinkSteps {
   /// With `dry_run`, it only says what the promotion would wait for. After verify(), it also
   /// verifies the records that have come since.
   Result<Link> promote(bool dry_run, client::PromotionSpec spec = {});
-  Result<Link> fail_over(bool dry_run);
+  Result<Link> fail_over(bool dry_run, const std::vector<std::string>& topics);
 
   /// kCorruption with the differences.
   static Result<void> check_equal(const Link& link);

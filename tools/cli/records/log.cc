@@ -276,7 +276,14 @@ class CommittedRemnants {
         open_[*producer].push_back(place);
     } else if (header.kind == EntryKind::kMarker) {
       const auto marker = Marker::decode(one.entry.body);
-      const auto ended = open_.extract(marker ? marker->producer : -1);
+      auto ended = open_.extract(marker ? marker->producer : -1);
+      if (ended && marker->rest && marker->commits) {
+        std::vector<Place>& batches = ended.mapped();
+        const auto rest =
+            std::ranges::lower_bound(batches, Place{place.first, marker->rest->index});
+        open_[marker->producer].assign(rest, batches.end());
+        batches.erase(rest, batches.end());
+      }
       if (ended && marker->commits) committed_.insert(ended.mapped().begin(), ended.mapped().end());
     }
   }
