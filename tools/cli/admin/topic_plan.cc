@@ -57,6 +57,23 @@ bool changes_nothing(const TopicPlan::Change& one) {
   return !changes_settings(one) && one.change.partitions == 0 && one.replicas == 0;
 }
 
+/// A default of a link's source is no setting of the topic, so a file without it is no change.
+Result<void> keep_inherited_settings(client::Admin& admin, TopicPlan& plan) {
+  std::vector<client::TopicChange> asked;
+  for (const TopicPlan::Change& one : plan.changes) {
+    if (!one.change.unset.empty()) asked.push_back({one.change.name});
+  }
+  ASSIGN(const auto described, lift(admin.plan_topic_changes(asked)));
+  auto next = described.begin();
+  for (TopicPlan::Change& one : plan.changes) {
+    if (one.change.unset.empty()) continue;
+    for (const auto& [setting, after] : (next++)->changes) {
+      if (setting.origin == "link") std::erase(one.change.unset, setting.name);
+    }
+  }
+  return {};
+}
+
 /// The brokers check each value, and return their spelling of it: "True" is no change from "true".
 Result<void> check_with_brokers(client::Admin& admin,
                                 const std::map<std::string, const FileTopic*>& wanted,
@@ -168,6 +185,7 @@ Result<TopicPlan> plan_topics(client::Admin& admin, const std::vector<FileTopic>
     if (!by_name.contains(topic.name) && !is_internal_topic(topic.name))
       plan.unmanaged.push_back(topic.name);
   }
+  TRY(keep_inherited_settings(admin, plan));
   TRY(check_with_brokers(admin, by_name, plan));
   plan.unchanged = wanted.size() - plan.creations.size() - plan.changes.size();
   return plan;
