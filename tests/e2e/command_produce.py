@@ -70,7 +70,7 @@ def test_jsonl_round_trip():
     first, second = ([json.loads(line) for line in text.splitlines()] for text in (there, back))
     order = lambda r: (r["partition"], r["offset"])
     for a, b in zip(sorted(first, key=order), sorted(second, key=order)):
-        c.require(b["append_time"] >= a["append_time"], "a copy has its own append time")
+        c.require(b["append_time"] != a["append_time"], "a copy has its own append time")
         same({**b, "topic": t, "append_time": a["append_time"]}, a, "through the cluster and back twice")
     got = sorted(first, key=order)
     same(got[0]["value"], lines[1]["value"])

@@ -26,7 +26,11 @@ def read(k, *options, topic="t", code=0):
 
 
 def read_before_open_transaction(k):
-    done = k.on_cluster("cat", "t", "--wait-timeout", "1s", code=None)
+    def attempt():  # a busy broker can take longer than that second
+        done = k.on_cluster("cat", "t", "--wait-timeout", "1s", code=None)
+        return done if done.returncode != 4 else None
+
+    done = c.wait_for("the broker responds in time", attempt, quietly=True)
     c.require(done.returncode == (7 if b"an open transaction" in done.stderr else 0), done)
     return done.stdout.decode().split()
 
