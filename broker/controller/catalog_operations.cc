@@ -6,6 +6,7 @@
 #include "broker/catalog/feature_level.h"
 #include "broker/catalog/internal_replicas.h"
 #include "broker/catalog/old_link_rows.h"
+#include "broker/catalog/row_classes.h"
 #include "broker/controller/access_changes.h"
 #include "broker/controller/catalog_losses.h"
 #include "broker/controller/config_changes.h"
@@ -57,7 +58,7 @@ Error has_last_copies(BrokerId broker, const std::vector<std::string>& partition
 
 bool is_about_links(const wire::catalog::Command& command) {
   const auto* row = std::get_if<wire::ChangeConfigs>(&command);
-  return row != nullptr ? row->entity.kind == wire::ConfigEntity::Kind::kLink
+  return row != nullptr ? class_of(row->entity) == RowClass::kLinks
                         : std::holds_alternative<wire::ChangeLink>(command);
 }
 
