@@ -85,6 +85,22 @@ Result<void> check_to_keep(const Catalog& catalog, const wire::ReplicaAssignment
                                std::min<size_t>(assignments.size(), partitions), 0);
 }
 
+/// A config that a link has given becomes the topic's own when a user sets it.
+std::optional<wire::ChangeConfigs> plan_own_configs(const Catalog& catalog,
+                                                    const CatalogTopic& topic,
+                                                    const wire::AlterTopicRequest& request) {
+  const std::string inherited = inherited_configs(catalog, topic.id);
+  if (inherited.empty() || is_linked(topic)) return std::nullopt;
+  std::string kept;
+  for (const auto& [name, value] : topic.settings) {
+    if (lists_inherited(inherited, name, value) && !request.set.contains(name) &&
+        !std::ranges::contains(request.unset, name))
+      kept += inherited_entry(name, value);
+  }
+  if (kept == inherited) return std::nullopt;
+  return plan_inherited_configs(catalog, topic.id, std::move(kept));
+}
+
 /// A request that waits keeps what it carries: 1000 may, with what a topic can have each, not a
 /// stranger's megabytes.
 Result<void> check_before_it_waits(const wire::AlterTopicRequest& request, uint32_t most) {
@@ -250,6 +266,8 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::AlterTopicRequest
     ASSIGN(command.partitions,
            planner_.plan_partitions(request.partitions - present, copies, at_first));
   }
+  if (const auto origins = plan_own_configs(catalog_, *topic, request))
+    TRY(writer_.propose(*origins));
   return wire::catalog::Command(std::move(command));
 }
 

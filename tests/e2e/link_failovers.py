@@ -138,6 +138,10 @@ def test_an_unchanged_file_of_topics_keeps_the_defaults_of_the_source():
         says(west, "1 unchanged", "topic", "apply", str(path), "--yes")
         assert west.json("topic", "describe", "t")["settings"]["retention.ms"] == "2592000000"
 
+        path.write_text("topics:\n  - name: t\n    settings:\n      retention.ms: 30d\n")
+        says(west, "1 to change", "topic", "apply", str(path), "--yes")
+        says(west, "1 unchanged", "topic", "apply", str(path), "--yes")
+
 
 def test_a_topic_that_is_copied_again_keeps_its_local_settings():
     with with_sources(1) as east, with_sources(1) as west:

@@ -37,12 +37,14 @@ Result<TopicPlan::Change> difference(const FileTopic& wanted,
                                                       ", and their number cannot be reduced"});
   if (partitions > present.partitions) found.change.partitions = partitions;
   if (wanted.replicas != present.replication) found.replicas = wanted.replicas.value_or(0);
+  // Except in a read-only copy, an equal value is a change if a link has given the present one.
+  const bool is_copy = present.settings.contains("link.id");
   for (const auto& [name, value] : present.settings) {
     if (is_broker_owned(name)) continue;
     const auto own = found.change.set.find(name);
     if (own == found.change.set.end()) {
       found.change.unset.push_back(name);
-    } else if (own->second == stored_value(name, value)) {
+    } else if (is_copy && own->second == stored_value(name, value)) {
       found.change.set.erase(own);
     }
   }
