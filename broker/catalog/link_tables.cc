@@ -120,6 +120,7 @@ struct Transition {
     }
     tables.rows[name] = next.row;
     tables.progress[name] = {};
+    progress().queues = next.queues;
     if (next.has_cuts) progress().cut.emplace();
   }
   void operator()(const transition::SetOptions& next) const { tables.rows[name] = next.row; }

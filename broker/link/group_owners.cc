@@ -7,19 +7,37 @@
 namespace strandlog::broker {
 namespace {
 
-// A queue that reads one of the link's topics is the source's, as its earlier copy or its original.
-std::string collision_of(const SyncRound& round, const std::string& name, bool is_source_queue) {
+/// Whether the link has created the queue, or has accepted it in its plan.
+Async<bool> is_links_queue(SyncRound& round, std::string name) {
+  const LinkProgress& stored = round.progress();
+  if (stored.queues.contains(name) || stored.groups.contains(name) ||
+      stored.queue_starts.contains(name))
+    co_return true;
+  auto asking = ask_origins(round, name);
+  const auto items = co_await asking;
+  for (const auto& item : items) {
+    if (item.error) co_return to_error(*item.error);
+  }
+  co_return std::ranges::contains(items, round.link_number(),
+                                  &wire::QueueOffsetsAnswer::Item::copied_by);
+}
+
+// When a link begins, a queue that reads one of its topics is an earlier copy or the original.
+Async<std::string> collision_of(SyncRound& round, std::string name, bool is_source_queue) {
   const Catalog& catalog = round.context.catalog;
-  if (!is_queue(catalog, name))
-    return is_source_queue && round.local_groups.contains(name) ? "a consumer group" : "";
-  if (!is_source_queue) return "a queue";
+  if (!is_queue(catalog, name)) {
+    const bool is_taken = is_source_queue && round.local_groups.contains(name);
+    co_return std::string(is_taken ? "a consumer group" : "");
+  }
+  if (!is_source_queue) co_return std::string("a queue");
   const std::vector<std::string> topics = topics_of_queue(catalog, name);
-  const auto is_copied = [&](const std::string& topic) {
-    return round.has_groups_in(topic) || round.target_of(topic) != nullptr;
-  };
-  return topics.empty() || std::ranges::any_of(topics, is_copied)
-             ? ""
-             : "a queue that reads topic " + topics.front();
+  if (topics.empty()) co_return std::string();
+  bool is_same =
+      std::ranges::any_of(topics, [&](const auto& topic) { return round.has_groups_in(topic); });
+  if (!round.link.id.empty()) {
+    AWAIT_ASSIGN(is_same, is_links_queue(round, name));
+  }
+  co_return is_same ? "" : "a queue that reads topic " + topics.front();
 }
 
 void note_owner(SyncRound& round, const std::string& name, FollowedGroup& group) {
@@ -38,19 +56,46 @@ void note_owner(SyncRound& round, const std::string& name, FollowedGroup& group)
 
 }  // namespace
 
-void note_collisions(SyncRound& round) {
-  for (auto& [name, group] : round.groups) {
-    const std::string other = group.topics.empty() ? "" : collision_of(round, name, group.is_queue);
-    if (other.empty()) continue;
-    group.has_collision = true;
+Task<std::vector<wire::QueueOffsetsAnswer::Item>> ask_origins(SyncRound& round, std::string queue) {
+  wire::QueueOffsetsRequest request{.queue = queue, .copied_by = round.link_number()};
+  for (const std::string& name : topics_of_queue(round.context.catalog, queue)) {
+    const CatalogTopic* topic = round.target_of(name);
+    for (uint32_t i = 0; topic != nullptr && i < topic->partitions.size(); ++i)
+      request.items.push_back({{topic->id, i}});
+  }
+  auto asking = round.context.router.ask_leaders<wire::QueueOffsetsAnswer>(std::move(request), {});
+  auto items = co_await asking;
+  co_return items;
+}
+
+std::set<std::string> existing_queues(const SyncRound& round) {
+  std::set<std::string> names;
+  for (const auto& [name, group] : round.groups) {
+    if (group.is_queue && !group.topics.empty() && is_queue(round.context.catalog, name))
+      names.insert(name);
+  }
+  return names;
+}
+
+Async<> note_collisions(SyncRound& round) {
+  for (auto& one : round.groups) {
+    const std::string& name = one.first;
+    FollowedGroup& group = one.second;
+    if (group.topics.empty()) continue;
+    auto finding = collision_of(round, name, group.is_queue);
+    const Result<std::string> other = co_await finding;
+    round.check(LinkSubject::group(name), other);
+    group.has_collision = !other.ok() || !other->empty();
+    if (!other.ok() || other->empty()) continue;
     const std::string line = std::format(
         "{} {} is not copied, because {} has that name here: give one of them another name, or "
         "leave topic {} out with --exclude",
-        group.is_queue ? "queue" : "group", name, other, *group.topics.begin());
+        group.is_queue ? "queue" : "group", name, *other, *group.topics.begin());
     round.gap(line);
     round.doubt_group(name, line);
     if (round.link.id.empty()) round.collisions.push_back(line);
   }
+  co_return {};
 }
 
 void settle_group(SyncRound& round, const std::string& name, const GroupUse& use, bool is_current) {

@@ -4,6 +4,7 @@
 #include "broker/common/event_kinds.h"
 #include "broker/link/access_sync.h"
 #include "broker/link/empty_topics.h"
+#include "broker/link/group_owners.h"
 #include "broker/link/link_plan.h"
 #include "broker/link/reversal.h"
 #include "broker/link/topic_release.h"
@@ -135,7 +136,7 @@ Async<LinkRow> LinkController::store_options(SyncRound& round, std::optional<Lin
     if (reverses) AWAIT_TRY(store_reversed_claims(round));
     link.id = std::to_string(context_.random.next() >> 1);
     link.since_ms = context_.turn.wall_ms;
-    next = transition::Begin{link, round.serves_cuts, reverses};
+    next = transition::Begin{link, round.serves_cuts, reverses, existing_queues(round)};
   } else if (reverses) {
     AWAIT_ASSIGN(transition::Return returned, plan_returned_owners(round));
     AWAIT_TRY(round.change(std::move(returned)));

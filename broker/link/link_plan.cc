@@ -248,6 +248,8 @@ Async<wire::LinkStatus> plan_link(SyncRound& round, wire::LinkRequest request) {
   plan.problems = round.problems();
   SourceMoment moment{round.context.turn.now, round.view};
   if (!round.topics.empty()) AWAIT_TRY(progress.read(round, moment));
+  if (round.adopted.size() > round.empty.size() && round.link.id.empty())
+    AWAIT_TRY(check_unmatched_groups(round));
   for (const std::string& line : round.collisions) add_link_line(plan.problems, line);
   AWAIT_TRY(access.survey(round));
   plan.groups = round.findings.groups = round.positions.size();

@@ -106,7 +106,8 @@ LinkRow failed_over(const Catalog& catalog, LinkRow link, const CopyReports& rep
   link.missing = {std::string(ranges.empty() ? "" : "besides the following, ") +
                   "records that the source took after " + utc_text(oldest_ms / 1000) +
                   " may be missing, and " +
-                  (has_cut ? "each transaction is whole or absent" : "transactions can be split")};
+                  (has_cut ? "each transaction is whole or absent for readers with read_committed"
+                           : "transactions can be split")};
   add_link_names(link.missing,
                  "the failover aborts the newest copied transactions of these topics, which may "
                  "lack parts; a failover with --topics keeps them",

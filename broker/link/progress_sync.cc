@@ -112,7 +112,7 @@ Async<> ProgressSync::read(SyncRound& round, SourceMoment& moment) {
   round.check(LinkSubject::group(), listed);
   has_coordinators_ = listed.ok();
   if (moment.queues) queues_.list(round, *moment.queues);
-  note_collisions(round);
+  AWAIT_TRY(note_collisions(round));
   co_return {};
 }
 

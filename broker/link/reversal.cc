@@ -76,6 +76,25 @@ void add_reversal_problems(SyncRound& round, const std::set<TopicId>& copied) {
   }
 }
 
+/// The groups and queues with a position in an adopted topic here, and none in it at the source.
+std::set<std::string> find_unmatched_groups(const SyncRound& round, const LocalOffsets& all) {
+  const Catalog& catalog = round.context.catalog;
+  std::set<std::string> unmatched;
+  const auto check = [&](const std::string& group, const CatalogTopic* topic) {
+    if (topic != nullptr && round.adopted.contains(topic->name) &&
+        !round.empty.contains(topic->name) &&
+        !(round.groups.contains(group) && round.groups.at(group).topics.contains(topic->name)))
+      unmatched.insert(group);
+  };
+  for (const auto& [name, offsets] : all) {
+    for (const wire::CommittedOffset& one : offsets) check(name, catalog.topic(one.where.topic));
+  }
+  for (const auto& [queue, topics] : catalog.configs().tables().subscriptions) {
+    for (const auto& [topic, subscription] : topics) check(queue, catalog.topic(topic));
+  }
+  return unmatched;
+}
+
 }  // namespace
 
 Async<> find_adoptable(SyncRound& round, const std::vector<std::string>& patterns) {
@@ -126,6 +145,38 @@ Async<> find_adoptable(SyncRound& round, const std::vector<std::string>& pattern
   if (!round.adopted.empty())
     round.note("this makes " + counted(round.adopted.size(), "existing topic") +
                " read-only, and replaces the groups' offsets in them");
+  co_return {};
+}
+
+// The source's positions replace those here. One that the source lacks would stay, although its
+// results may have been in a topic that was deleted here to be copied again.
+Async<> check_unmatched_groups(SyncRound& round) {
+  const Catalog& catalog = round.context.catalog;
+  AWAIT_ASSIGN(const auto listed, list_local_groups(round.context));
+  std::vector<std::string> names;
+  for (const auto& [name, group] : listed) names.push_back(name);
+  AWAIT_ASSIGN(const LocalOffsets all, read_local_offsets(round.context, std::move(names)));
+  const std::set<std::string> unmatched = find_unmatched_groups(round, all);
+  if (unmatched.empty()) co_return {};
+
+  std::vector<std::string> missing;
+  std::ranges::copy_if(round.topics, std::back_inserter(missing),
+                       [&](const auto& name) { return catalog.topic_named(name) == nullptr; });
+  const std::vector<std::string> keys{kLinkCopied};
+  AWAIT_ASSIGN(const auto configs, describe_source_topics(round.client, missing, keys));
+  for (const auto& [name, topic] : configs) {
+    if (config_at_source(topic, kLinkCopied).empty()) continue;
+    add_link_names(round.collisions,
+                   "topic " + name +
+                       " is copied again, and may lack the results of these groups and queues, "
+                       "which have no position at the source; give them one there, or delete them "
+                       "here",
+                   unmatched);
+    co_return {};
+  }
+  add_link_names(round.findings.notes,
+                 "these groups and queues keep their positions, because the source has none",
+                 unmatched);
   co_return {};
 }
 

@@ -9,6 +9,9 @@ namespace strandlog::broker {
 /// continue. Of the topics that the link has promoted by name, it takes only those that match the
 /// glob patterns.
 Async<> find_adoptable(SyncRound& round, const std::vector<std::string>& patterns);
+/// Adds to `collisions` if a group here could stay ahead of its results. The round has read the
+/// source's groups.
+Async<> check_unmatched_groups(SyncRound& round);
 /// What belongs to the source of a link that copies again: its adopted topics, and its promoted
 /// groups that were deleted here.
 Async<transition::Return> plan_returned_owners(SyncRound& round);

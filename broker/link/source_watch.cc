@@ -19,9 +19,7 @@ std::map<std::string, int64_t> promoted_sums(const SyncRound& round) {
   const LinkContext& context = round.context;
   std::map<std::string, int64_t> sums;
   for (const auto& [name, topic] : round.progress().topics) {
-    if (topic.has_failed_over ||
-        (!round.is_thorough && context.turn.wall_ms >= topic.since_ms + kWatchLateWritesMs))
-      continue;
+    if (!round.is_thorough && context.turn.wall_ms >= topic.since_ms + kWatchLateWritesMs) continue;
     for (const Offset end : topic.ends) sums[name] += static_cast<int64_t>(end.value);
   }
   if (round.link.is_copying()) return sums;
@@ -63,10 +61,15 @@ Async<std::vector<std::string>> find_late_writes(SyncRound& round) {
                describe_source_topics(round.client, {names.begin(), names.end()}));
   std::vector<std::string> lines;
   for (const auto& [name, topic] : configs) {
-    if (config_at_source(topic, kLinkId).empty())
-      add_link_line(lines, "topic " + name + " has grown by " +
-                               counted(static_cast<size_t>(growth[name]), "offset") +
-                               " at the source since the promotion: a producer still writes there");
+    if (!config_at_source(topic, kLinkId).empty()) continue;
+    const auto& moved = round.progress().topics;
+    add_link_line(lines, "topic " + name + " has grown by " +
+                             counted(static_cast<size_t>(growth[name]), "offset") +
+                             (moved.contains(name) && moved.at(name).has_failed_over
+                                  ? " at the source beyond its failover: the groups and queues "
+                                    "that wrote them are ahead of their results here"
+                                  : " at the source since the promotion: a producer still writes "
+                                    "there"));
   }
   co_return lines;
 }

@@ -86,7 +86,7 @@ struct SyncRound {
   std::vector<LinkObstacle> failures = {};
   /// Consumers could skip or repeat records after a promotion.
   std::vector<LinkObstacle> doubts = {};
-  std::vector<std::string> collisions = {};  ///< of names, in the plan of a new link
+  std::vector<std::string> collisions = {};  ///< of groups, in the plan of a new link
   /// A step has failed for a passing reason, so the findings may lack some that still hold.
   bool is_partial = false;
   /// A step has run out of time, and a later round continues it.

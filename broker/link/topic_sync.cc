@@ -40,6 +40,11 @@ SettingMap findings_to_store(const Catalog& catalog, const CatalogTopic& topic,
   return found.configs();
 }
 
+void note_not_awaited(SyncRound& round, const std::string& topic, const std::string& why) {
+  round.gap("offsets and jobs no longer wait for topic " + topic + ", which " + why +
+            ": a failover can lack their results, and parts of transactions, in it");
+}
+
 bool is_brokers_own_topic(const std::string& name) {
   static const std::vector<std::string> kPatterns = split_list(kBrokersOwnTopics);
   return matches_glob(kPatterns, name);
@@ -103,8 +108,14 @@ void TopicSync::choose(SyncRound& round) {
     const Result<void> possible =
         round.adopted.contains(name) ? Result<void>() : check_new_copy(round, name, topic);
     round.check(LinkSubject::topic(name), possible);
-    if (!possible.ok() && is_retriable(possible.error().code)) round.waiting_topics.insert(name);
-    if (!possible.ok()) continue;
+    if (!possible.ok()) {
+      if (is_retriable(possible.error().code)) {
+        round.waiting_topics.insert(name);
+      } else if (!round.link.id.empty()) {
+        note_not_awaited(round, name, "is not copied");
+      }
+      continue;
+    }
     round.topics.insert(name);
     due_.push_back(name);
   }
@@ -177,9 +188,7 @@ Async<> TopicSync::follow_partitions(SyncRound& round, uint64_t verification,
     // Progress cannot wait for it, or none would ever follow again.
     if ((report.has_diverged || report.is_stopped || CopyState::of(*topic).stopped_at) &&
         round.topics.erase(topic->name) + round.waiting_topics.erase(topic->name) > 0)
-      round.gap("offsets and jobs no longer wait for topic " + topic->name +
-                ", which has stopped: a failover can lack their results, and parts of "
-                "transactions, in it");
+      note_not_awaited(round, topic->name, "has stopped");
     if (SettingMap found = findings_to_store(catalog, *topic, report); !found.empty())
       AWAIT_TRY(round.context.call(wire::AlterTopicRequest{topic->name, std::move(found), {}}));
   }

@@ -32,19 +32,6 @@ Result<uint64_t> digest_of_queue(const SyncRound& round, const SourceState::Queu
   return digest;
 }
 
-/// Of its partitions in the link's topics.
-Task<std::vector<wire::QueueOffsetsAnswer::Item>> ask_origins(SyncRound& round, std::string queue) {
-  wire::QueueOffsetsRequest request{.queue = queue, .copied_by = round.link_number()};
-  for (const std::string& name : topics_of_queue(round.context.catalog, queue)) {
-    const CatalogTopic* topic = round.target_of(name);
-    for (uint32_t i = 0; topic != nullptr && i < topic->partitions.size(); ++i)
-      request.items.push_back({{topic->id, i}});
-  }
-  auto asking = round.context.router.ask_leaders<wire::QueueOffsetsAnswer>(std::move(request), {});
-  auto items = co_await asking;
-  co_return items;
-}
-
 /// Whether the link has brought all of its state here, and nobody has changed that.
 Async<bool> is_unchanged_copy(SyncRound& round, std::string queue) {
   if (std::ranges::any_of(topics_of_queue(round.context.catalog, queue),

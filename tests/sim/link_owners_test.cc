@@ -102,6 +102,53 @@ TEST(LinkOwners, AQueueWhoseNameIsTakenHereIsNotCopied) {
   EXPECT_THAT(story.violations(), testing::IsEmpty());
 }
 
+TEST(LinkOwners, AQueueThatWasCreatedOnTheCopyIsNotReplacedByALaterOneOfTheSource) {
+  SmallLink story;
+  ASSERT_TRUE(
+      story.west.admin().create_queue({"q", {"plain"}, {{wire::kQueueReset, "earliest"}}}).ok());
+  story.settle();
+  ASSERT_TRUE(story.east.admin().create_queue({"q", {"plain"}}).ok());
+
+  story.expect_reason(story.west, "queue q is not copied, because a queue that reads topic plain");
+  story.restart_copy();
+  story.settle();
+  EXPECT_THAT(work_queue(story, story.west), testing::ElementsAre("first"));
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
+TEST(LinkOwners, AReversalRefusesProgressWhoseResultsMayHaveBeenDeleted) {
+  SmallLink story;
+  story.reach(story.west, LinkAction::kFailOver, "failed-over");
+  commit_offset(story.east, "billing", 1);
+  ASSERT_TRUE(story.east.admin().create_queue({"q", {"plain"}}).ok());
+  const wire::LinkRequest preview{.action = LinkAction::kReverse, .dry_run = true};
+  EXPECT_THAT(story.ask(story.east, preview).notes, has_line("the source has none: billing q"));
+
+  ASSERT_TRUE(story.east.admin().delete_topic("keyed").ok());
+  EXPECT_THAT(story.ask(story.east, preview).problems, has_line("delete them here: billing q"));
+
+  commit_offset(story.west, "billing", 0);
+  ASSERT_TRUE(story.west.admin().create_queue({"q", {"plain"}}).ok());
+  story.reach(story.east, LinkAction::kReverse, "copying");
+  story.settle();
+  EXPECT_EQ(offset_of(story.east, "billing"), 0);
+  EXPECT_THAT(story.ask(story.east, {}).notes, testing::Not(has_line("is not copied")));
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
+TEST(LinkOwners, ResultsThatTheLinkNoLongerAwaitsAreReported) {
+  SmallLink story;
+  ASSERT_TRUE(story.west.admin().create_topic({"taken", 1, 0, {}}).ok());
+  ASSERT_TRUE(story.east.admin().create_topic({"taken", 1, 0, {}}).ok());
+  story.settle();
+  EXPECT_THAT(story.ask(story.west, {}).notes, has_line("no longer wait for topic taken"));
+
+  story.ask(story.west, {.action = LinkAction::kFailOverTopics, .promoted_topics = {"plain"}});
+  story.append({"late"});
+  story.expect_reason(story.west, "topic plain has grown by 1 offset at the source beyond its");
+  EXPECT_THAT(story.violations(), testing::IsEmpty());
+}
+
 TEST(LinkOwners, AQueueRefusesLocalChangesUntilItMovesAndThenKeepsItsJobs) {
   SmallLink story(create_queue);
   story.settle();

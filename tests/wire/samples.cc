@@ -593,7 +593,7 @@ std::vector<catalog::Command> sample_commands() {
       catalog::WriteOff{{uuid<TopicId>(1), 2}, 3, replicas(30), ArchiveUse::kRequired},
       sample_restored_state(),
       catalog::SnapshotPart{},
-      ChangeLink{"l", "", transition::Begin{sample_link().row, true, true}},
+      ChangeLink{"l", "", transition::Begin{sample_link().row, true, true, {"q"}}},
       ChangeLink{"l", "1", transition::SetOptions{sample_link().row}},
       ChangeLink{"l", "1",
                  transition::Take{sample_link().progress.topics, sample_link().progress.groups}},

@@ -142,6 +142,7 @@ struct Begin {
   LinkRow row;
   bool has_cuts = false;
   bool reverses = false;  ///< the groups that ended links from this source have promoted go back
+  std::set<std::string> queues = {};  ///< exist here already, and become copies
   bool operator==(const Begin&) const = default;
 };
 struct SetOptions {
