@@ -153,6 +153,8 @@ void Shard::seal() {
   net_events_.clear();
   repair_->scrub.look_for_deleted_files();
   finish_disk();
+  is_wound_down_ = is_wound_down_ || turn_.now >= stop_deadline_->plus_ms(-kSealPatienceMs) ||
+                   store_.wind_down();
   submit();
   if (!store_.writing()) store_.seal();
   if (store_.lacks_journal() && turn_.now >= stop_deadline_->plus_ms(kRescuePatienceMs)) {
@@ -415,7 +417,7 @@ void Shard::begin_stop() {
 
 bool Shard::stopped() const {
   if (!stop_deadline_ || store_.lacks_journal()) return false;
-  return turn_.now >= *stop_deadline_ || (is_sealing_ && !store_.writing());
+  return turn_.now >= *stop_deadline_ || (is_wound_down_ && !store_.writing());
 }
 
 bool Shard::has_ended_all() const {
@@ -432,7 +434,7 @@ bool Shard::has_ended_all() const {
 }
 
 Time Shard::next_deadline() const {
-  if (is_sealing_) return turn_.now.plus_ms(config_.tick_ms);  // or the disk wakes it
+  if (is_sealing_) return turn_.now.plus_ms(store_.is_ready() ? 0 : config_.tick_ms);  // or a disk
   Time next = std::min(next_tick_, std::max(scheduler_.next_deadline(), turn_.now));
   for (const Service* service : services_)
     next = std::min(next, std::max(service->next_deadline(), turn_.now));

@@ -190,8 +190,9 @@ class Shard {
   Time next_progress_record_;
   Time next_tick_;
   std::optional<Time> stop_deadline_;
-  bool is_sealing_ = false;    ///< the last thing before it stops
-  RoundNumber worth_telling_;  ///< the last durable round that held something of a replica
+  bool is_sealing_ = false;     ///< the last thing before it stops
+  bool is_wound_down_ = false;  ///< only the seal is left to write
+  RoundNumber worth_telling_;   ///< the last durable round that held something of a replica
 };
 
 }  // namespace strandlog::broker

@@ -25,6 +25,7 @@ strandlog_library(store
     engine/store_background.cc
     engine/store_direct.cc
     engine/store_erasure.cc
+    engine/store_indexes.cc
     engine/store_reading.cc
     engine/store_rounds.cc
     engine/store_salvage.cc
@@ -50,7 +51,9 @@ strandlog_library(store
     memory/segment_reference.cc
     pages.cc
     producers.cc
+    segment/index_cache.cc
     segment/index_pages.cc
+    segment/index_saver.cc
     segment/segment.cc
     segment/segment_cut.cc
     segment/segment_filer.cc

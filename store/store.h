@@ -396,6 +396,10 @@ class Store {
   /// for it: a start takes damage to the very last round for a torn write. Only when not dirty and
   /// not writing.
   virtual void seal() = 0;
+  /// Prepares a clean stop, so that the next start has little to replay and no segment to scan.
+  /// Call it after each poll, and append nothing more, until it returns true. Stopping earlier
+  /// loses nothing.
+  virtual bool wind_down() = 0;
   /// Records the journal's end outside it, so that a start notices its loss, and updates the
   /// metadata copy. Call it about once a second. It writes in the background, and only if something
   /// has changed. It does nothing before enable_summaries().

@@ -110,6 +110,7 @@ Result<void> ShardStore::start() {
   filer_.set_boot_epoch(boot_epoch_);
   reads_.set_boot_epoch(boot_epoch_);
   segment_headers_.set_boot_epoch(boot_epoch_);
+  index_saver_.set_boot_epoch(boot_epoch_);
   rewriter_.set_boot_epoch(boot_epoch_);
   measure_free_space();
   TRY(write_boot_round(std::move(recovered)));
@@ -165,7 +166,7 @@ Result<void> ShardStore::write_boot_round(Recovered recovered) {
     position += piece.size();
   }
   TRY(disk_.flush(write.file));
-  durable_ = write.number;
+  boot_round_ = durable_ = write.number;
   return journal_.release_replaced();
 }
 

@@ -17,6 +17,7 @@
 #include "store/journal/replica_summaries.h"
 #include "store/journal/round_draft.h"
 #include "store/memory/replica_table.h"
+#include "store/segment/index_saver.h"
 #include "store/segment/segment_filer.h"
 #include "store/segment/segment_headers.h"
 #include "store/segment/segment_reads.h"
@@ -92,6 +93,7 @@ class ShardStore final : public Store {
   RoundNumber durable() const override { return durable_; }
   void submit() override;
   void seal() override;
+  bool wind_down() override;
   void record_progress() override;
   Result<void> record_end() override;
   void renew_journal() override { suspect_until_ = last_round(); }
@@ -223,6 +225,10 @@ class ShardStore final : public Store {
   static bool passes(const Error& error);
   void check(Result<void> result);
 
+  // ---- store_indexes.cc
+  void save_scanned_indexes();
+  bool may_overwrite_behind_segments(const ReplicaLog& log) const;
+
   // ---- store_erasure.cc
   void note_deletion(Uid uid);
   /// False if it has to wait.
@@ -265,6 +271,9 @@ class ShardStore final : public Store {
   std::optional<RoundNumber> remnants_needed_until_;
   SegmentReads reads_;
   SegmentHeaders segment_headers_;
+  IndexSaver index_saver_{disk_};
+  std::map<SegmentKey, SegmentReads::Scanned> unsaved_, unsaved_until_checkpoint_;
+  Uid indexed_until_;  ///< wind_down() has dealt with the logs up to this one
   Checkpoint checkpoint_{options_, disk_};
   std::set<Uid> ready_;                       ///< have a piece's worth of entries to file
   std::optional<std::vector<Uid>> evicting_;  ///< users of the oldest chunk that may still need it
@@ -286,6 +295,7 @@ class ShardStore final : public Store {
   uint64_t image_waits_until_ = 0;        ///< polls_; no file had room for it
   BootEpoch boot_epoch_;
   BootId boot_id_;
+  RoundNumber boot_round_;
   RoundNumber durable_;
   uint64_t idle_polls_ = 0;
   bool sealed_ = true;  ///< nothing but seals since the last round worth protecting

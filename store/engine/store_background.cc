@@ -91,6 +91,8 @@ void ShardStore::on_disk_done(const DiskDone& done) {
     reaper_.on_done(done);
   } else if ((done.ticket & ProgressRecorder::kTicket) != 0) {
     recorder_.on_done(done);
+  } else if ((done.ticket & IndexSaver::kTicket) != 0) {
+    index_saver_.on_done(done);
   }
 }
 
@@ -112,6 +114,7 @@ void ShardStore::background() {
   file_settled();
   evict();
   file_ready();
+  save_scanned_indexes();
   if (polls_ % kLookEveryPolls == 0) reaper_.look_for_dropped(durable_);
   reaper_.step(durable_, older_image_);
   if (wants_summaries_ && recorder_.is_urgent(durable_)) recorder_.record(end_record());

@@ -46,7 +46,8 @@ void ShardStore::hold_large_appends(RoundContent& content) {
     ReplicaLog& log = *table_.find(uid);
     const bool is_free = wants_direct_write(log, gathering()) && log.in_service() &&
                          !settled_.contains(uid) && !checkpoint_.files(uid) && filer_.idle(uid);
-    if (is_free && log.released_in < gathering()) logs.push_back(&log);
+    // A truncation may have freed the name of the file that an index is on its way to.
+    if (is_free && log.released_in < gathering() && !index_saver_.writes(uid)) logs.push_back(&log);
   }
   direct_.hold(logs, content);
 }

@@ -207,6 +207,7 @@ void ShardStore::finish_round(const DiskDone& done) {
     older_image_ = newest_image_;
     newest_image_ = *flight.image_shows;
     journal_.release(older_image_);
+    unsaved_.merge(std::exchange(unsaved_until_checkpoint_, {}));
     ++figures_.checkpoints;
   }
   if (flight.bytes >= options_.short_tail_limit()) last_busy_poll_ = polls_;

@@ -1,4 +1,4 @@
-// Index pages: the sparse index of an ended segment, in its file behind the entries.
+// Index pages: the sparse index of a segment, in its file behind the entries.
 #pragma once
 
 #include "store/segment/segment.h"

@@ -70,6 +70,8 @@ class SegmentFiler : private TicketSource {
   void release_unused_memory() { pool_.release_unused(); }
   /// The file is one of those that are being written.
   bool writes(Uid uid, Index first, Term term) const;
+  /// Of the segment that is being filled; null if there is none.
+  const SegmentWriter* writer(Uid uid) const;
   /// Nothing is under way for the replica.
   bool idle(Uid uid) const;
   /// Of a dead replica: what the disk had no room for is not tried again.
@@ -97,7 +99,6 @@ class SegmentFiler : private TicketSource {
   void drain(Files& files, ReplicaLog& log);
   void sweep(Files& files);
   Result<void> give(Uid uid, const DiskDone& done);
-  const SegmentWriter* writer(Uid uid) const;
 
   Disk& disk_;
   const RoundBuffer& buffer_;

@@ -27,7 +27,7 @@ const SegmentPoint& SegmentIndex::find(const ReadFrom& from) const {
 
 void SegmentIndex::add_gap(const DamagedEntries& gap) {
   if (gap.first < gap.end) gaps_.push_back(gap);
-  is_behind_gap_ = true;
+  is_behind_gap_ = has_damage_ = true;
 }
 
 const DamagedEntries* SegmentIndex::gap_at(Index first) const {

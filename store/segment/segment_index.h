@@ -33,11 +33,13 @@ class SegmentIndex {
   void add_gap(const DamagedEntries& gap);
   /// The one that begins with this entry, if any.
   const DamagedEntries* gap_at(Index first) const;
+  bool has_damage() const { return has_damage_; }
 
  private:
   std::vector<SegmentPoint> points_;
   std::vector<DamagedEntries> gaps_;  ///< ascending
   bool is_behind_gap_ = false;
+  bool has_damage_ = false;
 };
 
 }  // namespace strandlog::store

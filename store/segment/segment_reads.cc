@@ -18,6 +18,9 @@ DamagedEntries none_of(const SegmentRange& range) {
 
 SegmentReads::~SegmentReads() {
   for (const auto& [ticket, read] : reads_) disk_.close(read->handle);
+  for (const auto& [key, reads] : awaiting_index_) {
+    for (const auto& read : reads) disk_.close(read->handle);
+  }
 }
 
 Result<void> SegmentReads::start(const Wanted& wanted) {
@@ -33,20 +36,40 @@ Result<void> SegmentReads::start(const Wanted& wanted) {
   read->ticket = wanted.ticket;
   read->read_class = wanted.read_class;
   read->handle = disk_.open_later(wanted.file.path, mode);
-  if (wanted.index && !wanted.index->points().empty()) {
-    read->reader.emplace(wanted.file, *wanted.index, wanted.wish);
+  begin(std::move(read), wanted.index);
+  return {};
+}
+
+void SegmentReads::begin(std::unique_ptr<Read> read, const SegmentIndex* index) {
+  if (index && !index->points().empty()) {
+    read->reader.emplace(read->file, *index, read->wish);
     const ByteRange range = *read->reader->wanted();
-    ask(std::move(read), range);
-    return {};
+    return ask(std::move(read), range);
   }
-  ByteRange range = index_pages(wanted.file.range);
+  const auto [others, is_first] = awaiting_index_.try_emplace({read->file.uid, read->file.range});
+  if (!is_first) {
+    ++open_[static_cast<size_t>(read->read_class)].reads;
+    others->second.push_back(std::move(read));
+    return;
+  }
+  read->finds_index = true;
+  ByteRange range = index_pages(read->file.range);
   read->reads_index = range.bytes <= kSegmentReadBytes;
   if (!read->reads_index) {
     begin_scan(*read);
     range = *read->scan->wanted();
   }
   ask(std::move(read), range);
-  return {};
+}
+
+// Without an index, the next of them looks for it.
+void SegmentReads::resume_waiting(Read& finder, const SegmentIndex* index) {
+  if (!std::exchange(finder.finds_index, false)) return;
+  auto waiting = awaiting_index_.extract({finder.file.uid, finder.file.range});
+  for (std::unique_ptr<Read>& read : waiting.mapped()) {
+    --open_[static_cast<size_t>(read->read_class)].reads;
+    begin(std::move(read), index);
+  }
 }
 
 bool SegmentReads::uses(Uid uid, std::optional<SegmentName> name) const {
@@ -70,7 +93,12 @@ void SegmentReads::ask(std::unique_ptr<Read> read, const ByteRange& range) {
   open.bytes += range.bytes;
   read->range = range;
   read->window.reset();
-  waiting_.push(read->read_class, ticket, range.bytes, std::exchange(read->has_begun, true));
+  read->urgency = read->read_class;
+  if (read->finds_index) {
+    for (const auto& other : awaiting_index_.at({read->file.uid, read->file.range}))
+      read->urgency = std::min(read->urgency, other->read_class);
+  }
+  waiting_.push(read->urgency, ticket, range.bytes, std::exchange(read->has_begun, true));
   reads_[ticket] = std::move(read);
   submit_waiting();
 }
@@ -89,7 +117,7 @@ void SegmentReads::submit_waiting() {
     op.ticket = *ticket;
     op.file = read.handle;
     op.position = read.range.position;
-    op.may_yield = read.read_class != ReadClass::kReplication;
+    op.may_yield = read.urgency != ReadClass::kReplication;
     op.into = read.window->view().first(read.range.bytes);
     ++disk_reads_;
     disk_.submit(std::move(op));
@@ -117,6 +145,8 @@ Result<std::optional<ByteRange>> SegmentReads::take_scanned(Read& read, ByteView
   read.damaged = all_of(range);
   TRY(read.scan->take(window));
   if (auto more = read.scan->wanted()) return more;
+  if (read.finds_index && !read.is_unreadable && !read.scan->index().has_damage())
+    scanned_.push_back({read.file.uid, range, read.ends_file});
   begin_reading(read, read.scan->index());
   read.scan.reset();
   return read.reader->wanted();
@@ -125,6 +155,7 @@ Result<std::optional<ByteRange>> SegmentReads::take_scanned(Read& read, ByteView
 // Without them, or when they are damaged, all of the segment tells.
 void SegmentReads::take_index(Read& read, const Result<uint64_t>& got) {
   read.reads_index = false;
+  read.ends_file = got.ok() && *got == 0;
   if (got.ok()) {
     auto index =
         decode_index_pages(read.file.uid, read.file.range, read.window->view().first(*got));
@@ -134,13 +165,9 @@ void SegmentReads::take_index(Read& read, const Result<uint64_t>& got) {
 }
 
 void SegmentReads::begin_reading(Read& read, const SegmentIndex& index) {
-  indexes_.insert_or_assign(name_of(read.file.uid, read.file.range), Remembered{index, ++uses_});
-  if (indexes_.size() > kKeptIndexes) {
-    indexes_.erase(std::min_element(indexes_.begin(), indexes_.end(), [](auto& a, auto& b) {
-      return a.second.used < b.second.used;
-    }));
-  }
+  indexes_.put({read.file.uid, read.file.range}, index);
   read.reader.emplace(read.file, index, read.wish);
+  resume_waiting(read, &index);
 }
 
 // How far the damage of a header goes, a scan finds out.
@@ -185,6 +212,7 @@ std::optional<ByteRange> SegmentReads::next_page(Read& read, const Result<uint64
 
 SegmentReads::Finished SegmentReads::finish(std::unique_ptr<Read> read, Result<ReadResult> result) {
   disk_.close(read->handle);
+  resume_waiting(*read, nullptr);
   std::optional<DamagedEntries> damaged;
   if (!result.ok() && result.error().code != Code::kBusy) damaged = read->damaged;
   return {read->file.uid, {read->ticket, std::move(result), damaged}, read->is_unreadable};
@@ -261,13 +289,6 @@ SegmentReads::Finished SegmentReads::finish_unread(std::unique_ptr<Read> read, c
     if (before.bytes > 0) return finish(std::move(read), std::move(before));
   }
   return finish(std::move(read), Error{Code::kCorruption, why.text});
-}
-
-const SegmentIndex* SegmentReads::index_of(Uid uid, const SegmentRange& range) {
-  auto found = indexes_.find(name_of(uid, range));
-  if (found == indexes_.end()) return nullptr;
-  found->second.used = ++uses_;
-  return &found->second.index;
 }
 
 }  // namespace strandlog::store

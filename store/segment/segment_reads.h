@@ -4,10 +4,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/env.h"
 #include "store/memory/round_buffer.h"
+#include "store/segment/index_cache.h"
 #include "store/segment/read_queue.h"
 #include "store/segment/segment.h"
 #include "store/store.h"
@@ -44,7 +46,8 @@ class SegmentReads {
     bool is_direct = false;  ///< from the medium
     ReadClass read_class = ReadClass::kReplication;
   };
-  /// Starts it. kBusy when too many are under way.
+  /// Starts it. kBusy when too many are under way. Reads that need the same index wait for the
+  /// first of them.
   Result<void> start(const Wanted& wanted);
   /// A read may not have opened its file yet, so the file must stay. Without a name: any of them.
   bool uses(Uid uid, std::optional<SegmentName> name = std::nullopt) const;
@@ -57,7 +60,17 @@ class SegmentReads {
   /// None while the read goes on. `done` carries one of this object's tickets.
   std::optional<Finished> on_done(const DiskDone& done);
   /// The remembered index of a segment that was read from.
-  const SegmentIndex* index_of(Uid uid, const SegmentRange& range);
+  const SegmentIndex* index_of(Uid uid, const SegmentRange& range) {
+    return indexes_.find({uid, range});
+  }
+  /// An intact segment that had to be scanned, because it has no valid index pages.
+  struct Scanned {
+    Uid uid;
+    SegmentRange range;
+    bool ends_file = false;  ///< the file has no page behind its last entry
+  };
+  /// Those since the last call.
+  std::vector<Scanned> take_scanned_segments() { return std::exchange(scanned_, {}); }
   uint64_t disk_reads() const { return disk_reads_; }
 
  private:
@@ -66,7 +79,7 @@ class SegmentReads {
   static constexpr uint64_t kMaxRunningBytes = 3u << 20;
   static constexpr size_t kMaxRunning = 32;
   static constexpr uint32_t kMaxOpens = 50;  ///< each waits 100 ms for a descriptor
-  static constexpr size_t kKeptIndexes = 256;
+  static constexpr uint64_t kIndexCacheBytes = 8u << 20;
   static constexpr size_t kSpareWindows = 16;
   /// A window that could not be read at once, page by page.
   struct Salvage {
@@ -84,29 +97,20 @@ class SegmentReads {
     std::optional<SegmentScan> scan;
     std::optional<SegmentReader> reader;
     ReadClass read_class = ReadClass::kReplication;
-    ByteRange range;                ///< to be read next
-    std::shared_ptr<Pages> window;  ///< what the disk fills
+    ReadClass urgency = ReadClass::kReplication;  ///< the highest of it and those that wait for it
+    ByteRange range;                              ///< to be read next
+    std::shared_ptr<Pages> window;                ///< what the disk fills
     bool has_begun = false;
     uint32_t failed_opens = 0;
     std::optional<Salvage> salvage;
     DamagedEntries damaged;   ///< once it has failed
     bool is_scanned = false;  ///< for this read
     bool is_unreadable = false;
+    bool finds_index = false;  ///< others may wait for it
+    bool ends_file = false;    ///< as in Scanned
   };
-  struct Name {
-    Uid uid;
-    Index first;
-    Term term;
-    uint64_t chain = 0;  ///< of its last entry: its file may be cut, and filled anew
-    auto operator<=>(const Name&) const = default;
-  };
-  struct Remembered {
-    SegmentIndex index;
-    uint64_t used = 0;  ///< the number of its last use
-  };
-  static Name name_of(Uid uid, const SegmentRange& range) {
-    return {uid, range.first, range.term, range.end.chain};
-  }
+  void begin(std::unique_ptr<Read> read, const SegmentIndex* index);
+  void resume_waiting(Read& finder, const SegmentIndex* index);
   void ask(std::unique_ptr<Read> read, const ByteRange& range);
   void submit_waiting();
   std::optional<Finished> advance(std::unique_ptr<Read> read, const DiskDone& done);
@@ -136,8 +140,10 @@ class SegmentReads {
   ReadQueue waiting_;
   const std::shared_ptr<ChunkPool> pool_;
   std::map<uint64_t, std::unique_ptr<Read>> reads_;  ///< by disk ticket
-  std::map<Name, Remembered> indexes_;
-  uint64_t uses_ = 0;
+  /// Has a key for each index that a read is finding, with the reads that wait for it.
+  std::map<SegmentKey, std::vector<std::unique_ptr<Read>>> awaiting_index_;
+  IndexCache indexes_{kIndexCacheBytes};
+  std::vector<Scanned> scanned_;
   uint64_t next_ticket_ = 1;
   uint64_t disk_reads_ = 0;
 };

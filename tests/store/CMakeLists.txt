@@ -30,6 +30,7 @@ strandlog_test(store_test
     store_crash_test.cc
     store_erasure_test.cc
     store_hole_test.cc
+    store_indexes_test.cc
     store_cut_test.cc
     store_damage_test.cc
     store_direct_test.cc

@@ -98,51 +98,6 @@ TEST(StoreSegments, FindATimeInWhatIsNotWrittenYet) {
   }
 }
 
-/// A store that has just started, and what it read from its disk for one old entry.
-struct OldEntry {
-  FilledStore f;
-  explicit OldEntry(int rounds) : f(rounds, long_ones()) {}
-  static StoreOptions long_ones() {
-    StoreOptions options = tiny_files();
-    options.segment_bytes = 1u << 20;
-    return options;
-  }
-  uint64_t bytes_read_for(Index entry) {
-    const uint64_t before = f.disk.figures().bytes_read;
-    ReadResult result;
-    auto ready = f.store().read({Uid{1}, entry, entry, 1}, 5, result);
-    EXPECT_TRUE(ready.ok() && !*ready);
-    std::vector<StoreEvent> events;
-    for (int i = 0; i < 100 && events.empty(); ++i) f.store().poll(events);
-    EXPECT_EQ(events.size(), 1u);
-    const auto& done = std::get<ReadDone>(events.at(0));
-    EXPECT_TRUE(done.result.ok() && done.result->first == entry);
-    return f.disk.figures().bytes_read - before;
-  }
-};
-
-TEST(StoreSegments, NeedNotBeReadAsAWholeForOneEntry) {
-  OldEntry old(500);
-  old.f.modelled.close();
-  ASSERT_TRUE(old.f.modelled.open(4).ok());
-  EXPECT_LT(old.bytes_read_for(Index{200}), 150u << 10);  // of a segment of a mebibyte
-  EXPECT_LT(old.bytes_read_for(Index{100}), 100u << 10);
-}
-
-TEST(StoreSegments, AreScannedWhereTheirIndexIsDamaged) {
-  OldEntry old(500);
-  old.f.modelled.close();
-  const std::string path = segment_file_path(Uid{1}, {Index{1}, Term{1}});
-  const std::vector<uint8_t> bytes = old.f.disk.bytes_of(path);
-  const std::string magic = "sgindex2";
-  const auto at = std::search(bytes.begin(), bytes.end(), magic.begin(), magic.end());
-  ASSERT_NE(at, bytes.end());
-  old.f.disk.flip(path, static_cast<uint64_t>(at - bytes.begin()) + 70);
-  ASSERT_TRUE(old.f.modelled.open(4).ok());
-  EXPECT_GT(old.bytes_read_for(Index{200}), 1u << 20);
-  EXPECT_LT(old.bytes_read_for(Index{100}), 100u << 10);  // it is remembered
-}
-
 TEST(StoreSegments, AreReadWhileTheirWritesStandStill) {
   FilledStore f;
   f.disk.hold(DiskOp::Lane::kBackground);
