@@ -21,6 +21,7 @@ using Ends = std::map<client::TopicPartition, client::Ends>;
 
 constexpr size_t kPollRecords = 5000;
 constexpr milliseconds kPollWait{200};
+constexpr milliseconds kAskEvery{1000};
 constexpr milliseconds kSession{10'000};  // killed, its partitions are read by others after this
 
 bool passes(client::Code code) {
@@ -61,12 +62,13 @@ class Member : public client::GroupListener {
     for (Checkpoint& checkpoint : checkpoints_) {
       for (const auto& where : partitions) checkpoint.positions.erase(where);
     }
+    for (const auto& where : partitions) positions_.erase(where);
   }
 
  private:
   struct Checkpoint {
     uint64_t written;
-    Offsets positions;
+    Offsets positions;  ///< those that have moved since the checkpoint before
   };
 
   Result<void> read_on(std::optional<Ends>& ends) {
@@ -76,7 +78,8 @@ class Member : public client::GroupListener {
       ASSIGN(const auto polled, poll(consumer_, room, kPollWait));
       TRY(take(polled));
       // Where it begins, too: else who reads on there would begin somewhere else.
-      if (has_moved()) checkpoints_.push_back({written_, positions_});
+      if (Offsets moved = take_moves(); !moved.empty())
+        checkpoints_.push_back({written_, std::move(moved)});
       TRY(commit_read(false));
       if (invocation_.out->stopped()) return closed_output(*invocation_.out);
       if (reader_.is_unread() && !membership_.follows) return reader_.unread_error();
@@ -85,11 +88,13 @@ class Member : public client::GroupListener {
         for (const auto& [where, position] : transactions_.give_up(consumer_, come_to_))
           ends->at(where).end = position;
       }
-      if (ends && has_come_to(*ends)) break;
-      if (ends && (checkpoints_.empty() || uncommitted_) &&
-          now - got_on_at_ > membership_.patience) {
+      // The group's offsets cost the broker time for each partition.
+      if (!ends || (!polled.records.empty() && now < asked_at_ + kAskEvery && is_behind(*ends)))
+        continue;
+      asked_at_ = now;
+      if (has_come_to(*ends)) break;
+      if ((checkpoints_.empty() || uncommitted_) && now - got_on_at_ > membership_.patience)
         return stalled(*ends);
-      }
     }
     return {};
   }
@@ -117,21 +122,31 @@ class Member : public client::GroupListener {
     }
     return {};
   }
-  /// A new assignment, a marker and an aborted record all move it without delivering a record.
-  bool has_moved() {
-    Offsets positions;
+  /// A new assignment, a marker and an aborted record all move a position without a record.
+  Offsets take_moves() {
+    Offsets moved;
     for (const auto& where : consumer_.assignment()) {
-      if (const auto position = consumer_.position(where); position.ok() && *position >= 0)
-        positions[where] = *position;
+      const auto position = consumer_.position(where);
+      if (!position.ok() || *position < 0) continue;
+      int64_t& known = positions_.try_emplace(where, -1).first->second;
+      if (std::exchange(known, *position) != *position) moved.emplace(where, *position);
     }
-    positions_.swap(positions);
-    return positions_ != positions;
+    return moved;
+  }
+  /// This member has not read all of its own partitions.
+  bool is_behind(const Ends& ends) const {
+    return std::ranges::any_of(positions_, [&](const auto& one) {
+      const auto range = ends.find(one.first);
+      return range != ends.end() && one.second < range->second.end;
+    });
   }
   /// Commits what the reader of the output has safely taken. A failed commit is tried again.
   Result<void> commit_read(bool waits) {
     ASSIGN(const uint64_t confirmed, reader_.confirm(written_, waits));
-    while (checkpoints_.size() > 1 && checkpoints_[1].written <= confirmed)
+    while (checkpoints_.size() > 1 && checkpoints_[1].written <= confirmed) {
+      checkpoints_[1].positions.merge(checkpoints_[0].positions);
       checkpoints_.pop_front();
+    }
     if (checkpoints_.empty() || checkpoints_.front().written > confirmed) return {};
     const auto done = lift(consumer_.commit(checkpoints_.front().positions));
     uncommitted_.reset();
@@ -184,7 +199,8 @@ class Member : public client::GroupListener {
   uint64_t written_ = 0;
   std::map<client::TopicPartition, int64_t> come_to_;  ///< by the group, as last heard
   Clock::time_point got_on_at_ = Clock::now();
-  Offsets positions_;
+  Clock::time_point asked_at_;
+  Offsets positions_;                 ///< as of the last checkpoint
   std::optional<Error> uncommitted_;  ///< why the last commit failed
 };
 
