@@ -8,6 +8,7 @@
 #include <array>
 #include <cerrno>
 #include <cstdio>
+#include <cstring>
 #include <memory>
 #include <system_error>
 #include <utility>
@@ -32,6 +33,7 @@ class TextDecoder::Converter {
   explicit Converter(std::string_view encoding) : encoding_(encoding) {
     UErrorCode error = U_ZERO_ERROR;
     icu_.adoptInstead(ucnv_open(encoding_.c_str(), &error));
+    utf8_.adoptInstead(ucnv_open("UTF-8", &error));
     ucnv_setToUCallBack(icu_.getAlias(), UCNV_TO_U_CALLBACK_STOP, nullptr, nullptr, nullptr,
                         &error);
     CHECK(U_SUCCESS(error));
@@ -41,35 +43,42 @@ class TextDecoder::Converter {
 
   /// False if it has stopped at invalid bytes. `text` gets the whole characters before them.
   bool convert(std::string_view bytes, bool is_last, std::string& text) {
-    std::u16string units(2 * bytes.size() + 2, 0);
     const char* source = bytes.data();
-    UChar* end = units.data();
     UErrorCode error = U_ZERO_ERROR;
-    ucnv_toUnicode(icu_.getAlias(), &end, end + units.size(), &source, source + bytes.size(),
-                   nullptr, static_cast<UBool>(is_last), &error);
-    icu::UnicodeString(0, units.data(), static_cast<int32_t>(end - units.data()))
-        .toUTF8String(text);
+    text.resize_and_overwrite(2 * bytes.size() + 8, [&](char* begin, size_t room) {
+      char* end = begin;
+      ucnv_convertEx(utf8_.getAlias(), icu_.getAlias(), &end, begin + room, &source,
+                     source + bytes.size(), units_.data(), &first_unit_, &units_end_,
+                     units_.data() + units_.size(), 0, static_cast<UBool>(is_last), &error);
+      return static_cast<size_t>(end - begin);
+    });
+    if (U_FAILURE(error) != 0)
+      icu::UnicodeString(0, first_unit_, static_cast<int32_t>(units_end_ - first_unit_))
+          .toUTF8String(text);
     return U_SUCCESS(error) != 0;
   }
 
  private:
   const std::string encoding_;
-  icu::LocalUConverterPointer icu_;
+  icu::LocalUConverterPointer icu_, utf8_;
+  std::array<UChar, 1024> units_{};  ///< between the two converters; UTF-8 does not pass through it
+  UChar* first_unit_ = units_.data();
+  UChar* units_end_ = units_.data();
 };
 
 TextDecoder::TextDecoder() = default;
 TextDecoder::~TextDecoder() = default;
 
+// A NUL follows `text`.
 Result<void> TextDecoder::append_lines(std::string_view text, std::string& out) {
   constexpr std::string_view kMark = "\ufeff";
-  const auto is_special = [this](char byte) {
-    return byte == '\n' || byte == '\r' || (byte == '\0' && !has_mark_);
-  };
   while (!text.empty()) {
     if (std::exchange(is_after_return_, false) && text.front() == '\n') text.remove_prefix(1);
     // Files that were joined have a mark at the start of each.
     while (is_line_start_ && text.starts_with(kMark)) text.remove_prefix(kMark.size());
-    const auto length = static_cast<size_t>(std::ranges::find_if(text, is_special) - text.begin());
+    size_t length = std::strcspn(text.data(), "\n\r");
+    while (has_mark_ && length < text.size() && text[length] == '\0')
+      length += 1 + std::strcspn(text.data() + length + 1, "\n\r");
     out.append(text.substr(0, length));
     is_line_start_ &= length == 0;
     if (length == text.size()) break;
