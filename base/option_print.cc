@@ -5,6 +5,7 @@
 #include <sys/ioctl.h>
 
 #include <algorithm>
+#include <array>
 #include <limits>
 
 #include "base/option_types.h"
@@ -134,24 +135,37 @@ std::string markdown_line(const Option& option, const OptionValue* value) {
 }  // namespace
 
 std::string json_quoted(std::string_view text) {
+  std::string out;
+  append_json_quoted(out, text);
+  return out;
+}
+
+// Values are often JSON themselves, with a quote every few bytes. Those need no branch here.
+void append_json_quoted(std::string& out, std::string_view text) {
   static constexpr char kHex[] = "0123456789abcdef";
-  std::string out = "\"";
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else if (c == '\n') {
-      out += "\\n";
-    } else if (c == '\t') {
-      out += "\\t";
-    } else if (byte < 0x20) {
-      out += std::string("\\u00") + kHex[byte >> 4] + kHex[byte & 15];
-    } else {
-      out += c;
+  constexpr size_t kStep = 256, kLongestEscape = 6;
+  std::array<char, kStep * kLongestEscape> escaped;
+  out += '"';
+  for (size_t begin = 0; begin < text.size(); begin += kStep) {
+    char* end = escaped.data();
+    for (const char c : text.substr(begin, kStep)) {
+      const auto byte = static_cast<unsigned char>(c);
+      *end = '\\';
+      if (byte >= 0x20) [[likely]] {
+        end += static_cast<int>(c == '"') | static_cast<int>(c == '\\');
+        *end++ = c;
+      } else if (c == '\n' || c == '\t') {
+        end[1] = c == '\n' ? 'n' : 't';
+        end += 2;
+      } else {
+        end = std::copy_n("u00", 3, end + 1);
+        *end++ = kHex[byte >> 4];
+        *end++ = kHex[byte & 15];
+      }
     }
+    out.append(escaped.data(), end);
   }
-  return out + "\"";
+  out += '"';
 }
 
 std::string wrapped(std::string_view text, size_t width, size_t indent) {

@@ -27,5 +27,6 @@ std::string print_options(const OptionTable& table, const OptionValues& values,
 
 /// `text` as a JSON string with its quotes; bytes below 0x20 are escaped.
 std::string json_quoted(std::string_view text);
+void append_json_quoted(std::string& out, std::string_view text);
 
 }  // namespace strandlog

@@ -2,6 +2,7 @@
 #include "base/printable.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 
 namespace strandlog {
@@ -53,6 +54,7 @@ bool is_utf8(std::string_view text) {
 
 std::string printable(std::string_view text, std::string_view keep) {
   std::string out;
+  out.reserve(text.size());
   while (!text.empty()) {
     const size_t length = sequence_length(text);
     const auto sequence = text.substr(0, length == 0 ? 1 : length);
@@ -70,6 +72,13 @@ std::string printable(std::string_view text, std::string_view keep) {
 namespace {
 constexpr std::string_view kBase64 =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+constexpr uint8_t kNoBase64Digit = 0xff;
+constexpr auto kBase64Digits = [] {
+  std::array<uint8_t, 256> digits{};
+  digits.fill(kNoBase64Digit);
+  for (uint8_t digit = 0; const char c : kBase64) digits[static_cast<uint8_t>(c)] = digit++;
+  return digits;
+}();
 }  // namespace
 
 std::string base64(std::string_view bytes) {
@@ -85,22 +94,23 @@ std::string base64(std::string_view bytes) {
 }
 
 Result<std::string> from_base64(std::string_view text) {
-  const Error bad{Code::kInvalidArgument,
-                  "not base64: \"" + std::string(text.substr(0, 40)) + "\""};
+  const auto bad = [start = text.substr(0, 40)] {
+    return Error{Code::kInvalidArgument, "not base64: \"" + std::string(start) + "\""};
+  };
   while (text.ends_with('=')) text.remove_suffix(1);
   std::string out;
   uint32_t bits = 0;
   int held = 0;
   for (const char c : text) {
-    const auto digit = kBase64.find(c);
-    if (digit == std::string_view::npos) return bad;
-    bits = bits << 6 | static_cast<uint32_t>(digit);
+    const uint8_t digit = kBase64Digits[static_cast<uint8_t>(c)];
+    if (digit == kNoBase64Digit) return bad();
+    bits = bits << 6 | digit;
     held += 6;
     if (held < 8) continue;
     held -= 8;
     out += static_cast<char>(bits >> held & 0xff);
   }
-  if (held >= 6) return bad;
+  if (held >= 6) return bad();
   return out;
 }
 

@@ -72,6 +72,7 @@ strandlog_library(tools
     cli/records/consume.cc
     cli/records/decode_options.cc
     cli/records/input_warnings.cc
+    cli/records/latest_values.cc
     cli/records/line_reader.cc
     cli/records/line_shape.cc
     cli/records/log.cc
@@ -86,6 +87,7 @@ strandlog_library(tools
     cli/records/reader_watch.cc
     cli/records/receipt.cc
     cli/records/record_format.cc
+    cli/records/record_json.cc
     cli/records/record_view.cc
     cli/records/replay.cc
     cli/security/acl.cc
@@ -95,7 +97,8 @@ strandlog_library(tools
     cli/security/security_directory.cc
     cli/security/user.cc
   DEPS strandlog_client_core strandlog_store strandlog_bucket strandlog_protobuf strandlog_security strandlog_base
-  PRIVATE_DEPS PkgConfig::STRANDLOG_YAML)
+  PRIVATE_DEPS PkgConfig::STRANDLOG_YAML PkgConfig::STRANDLOG_SIMDJSON)
+set_source_files_properties(cli/records/record_json.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 strandlog_batch_by_folder(strandlog_tools "cli/admin cli/backup cli/link cli/security")
 add_executable(strandlog cli/main.cc)
 target_link_libraries(strandlog PRIVATE strandlog_tools)

@@ -22,10 +22,15 @@ add_library(fuzz_entries STATIC
   ${PROJECT_SOURCE_DIR}/broker/catalog/link_tables.cc
   ${PROJECT_SOURCE_DIR}/broker/catalog/old_link_rows.cc topic_file.cc
   json_filter.cc ${PROJECT_SOURCE_DIR}/tools/cli/records/json_filter.cc
+  record_json.cc ${PROJECT_SOURCE_DIR}/tools/cli/records/record_json.cc
+  ${PROJECT_SOURCE_DIR}/tools/cli/frame/time_text.cc
   ${PROJECT_SOURCE_DIR}/tools/cli/admin/topic_file.cc ${PROJECT_SOURCE_DIR}/tools/cli/admin/yaml_tree.cc)
 target_link_libraries(fuzz_entries PUBLIC strandlog_flags strandlog_wire strandlog_http_target strandlog_kafka_codec
     strandlog_store strandlog_oauth strandlog_stream_server strandlog_bucket strandlog_protobuf strandlog_source fuzz_world
-    PkgConfig::STRANDLOG_YAML)
+    PkgConfig::STRANDLOG_YAML PkgConfig::STRANDLOG_SIMDJSON)
+target_include_directories(fuzz_entries PRIVATE ${PROJECT_SOURCE_DIR}/client/include)
+set_source_files_properties(${PROJECT_SOURCE_DIR}/tools/cli/records/record_json.cc PROPERTIES
+  SKIP_UNITY_BUILD_INCLUSION ON)
 
 strandlog_test(fuzz_replay_test
   SOURCES replay_test.cc
@@ -54,7 +59,7 @@ if(STRANDLOG_FUZZ)
   foreach(name frame request answer peer_message command catalog_row group_command founding_document
           configuration remembered_stores batch codecs entry journal segment options text kafka_request
           segment_reference http_target credentials log_state queue_state archive transaction_row catalog_state
-      avro protobuf registry source_response source_profile topic_file json_filter side_files)
+      avro protobuf registry source_response source_profile topic_file json_filter record_json side_files)
     add_executable(fuzz_${name} fuzz_main.cc)
     target_compile_definitions(fuzz_${name} PRIVATE STRANDLOG_FUZZ_TARGET="${name}")
     target_link_libraries(fuzz_${name} PRIVATE fuzz_entries -fsanitize=fuzzer)

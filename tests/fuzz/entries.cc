@@ -36,6 +36,7 @@ const std::vector<Target>& targets() {
                                                {"source_profile", feed_source_profile},
                                                {"topic_file", feed_topic_file},
                                                {"json_filter", feed_json_filter},
+                                               {"record_json", feed_record_json},
                                                {"segment_reference", feed_segment_reference},
                                                {"side_files", feed_side_files}};
   return kTargets;

@@ -54,6 +54,7 @@ void feed_source_response(ByteView input);    // source.cc
 void feed_source_profile(ByteView input);     // source.cc
 void feed_topic_file(ByteView input);         // topic_file.cc
 void feed_json_filter(ByteView input);        // json_filter.cc
+void feed_record_json(ByteView input);        // record_json.cc
 void feed_options(ByteView input);            // options.cc
 void feed_text(ByteView input);               // text.cc
 

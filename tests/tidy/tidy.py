@@ -120,6 +120,7 @@ LIBRARIES = [
     ("libprotobuf", r"(google/protobuf|absl)/.*", ["wire/decoding/protobuf_*", "wire/decoding/protobuf.cc"]),
     ("Expat", r"expat\.h", ["store/bucket/xml.cc"]),
     ("ICU", r"unicode/.*", ["base/text_file.cc"]),
+    ("simdjson", r"simdjson\.h", ["tools/cli/records/record_json.cc"]),
     ("yaml-cpp", r"yaml-cpp/.*", ["tools/cli/admin/yaml_tree.cc", "tools/cli/admin/topic_file.cc"]),
     ("RocksDB", r"rocksdb/.*", ["store/state/rocks_state_store.cc"]),
     ("a compression library", r"lz4\w*\.h|zstd\w*\.h|zlib\.h|snappy[\w-]*\.h",

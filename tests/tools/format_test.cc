@@ -170,6 +170,51 @@ TEST(JsonFilter, ANegationSelectsTheRest) {
   EXPECT_GT(matches, 0u);
 }
 
+std::string record_json(const client::ConsumedRecord& record) {
+  std::string line;
+  append_record_json(line, record);
+  return line;
+}
+
+TEST(RecordJson, AnyRecordReadsBackAndIsValidForAnotherParser) {
+  std::mt19937 random(141);
+  const auto bytes = [&]() -> std::optional<std::string> {
+    const std::array<std::string, 9> pieces = {
+        "a", "\"", "\\", "\n", std::string(1, '\0'), "\t", "\xc3\xa9", "\x1f", "\xff"};
+    if (random() % 8 == 0) return std::nullopt;
+    const size_t kinds = pieces.size() - random() % 2;
+    std::string text;
+    for (size_t left = random() % 600; left > 0; --left) text += pieces.at(random() % kinds);
+    return text;
+  };
+  for (int i = 0; i < 2000; ++i) {
+    auto record = consumed();
+    record.key = bytes();
+    record.value = bytes();
+    record.timestamp_ms = static_cast<int64_t>(random()) * 997;
+    for (size_t left = random() % 3; left > 0; --left)
+      record.headers.push_back({bytes().value_or(""), bytes()});
+    const std::string line = record_json(record);
+    const auto again = record_from_json(line);
+    ASSERT_TRUE(again.ok()) << line;
+    ASSERT_TRUE(again->key == record.key && again->value == record.value) << line;
+    ASSERT_EQ(again->timestamp_ms, record.timestamp_ms);
+    ASSERT_TRUE(std::ranges::equal(again->headers, record.headers, [](auto& one, auto& other) {
+      return one.key == other.key && one.value == other.value;
+    })) << line;
+    const Json other = Json::parse(line);
+    if (record.value && is_utf8(*record.value)) {
+      ASSERT_EQ(other.at("value"), *record.value);
+    }
+  }
+}
+
+TEST(RecordJson, ShowsTimesAtTheEndsOfTheRange) {
+  EXPECT_EQ(rfc3339(-1), "1969-12-31T23:59:59.999Z");
+  EXPECT_EQ(rfc3339(INT64_MAX), "292278994-08-17T07:12:55.807Z");
+  EXPECT_EQ(rfc3339(INT64_MIN), "-292275055-05-16T16:47:04.192Z");
+}
+
 TEST(RecordJson, HasTheDocumentedShape) {
   auto record = consumed();
   record.key = "42";
@@ -203,7 +248,9 @@ TEST(RecordJson, RefusesOtherShapes) {
   for (const char* line :
        {"", "[]", "{", R"({"key":5})", R"({"partition":"x"})", R"({"headers":{}})",
         R"({"headers":[{"value":"x"}]})", R"({"value":"*","encoding":"base64"})",
-        R"({"value":"x","encoding":"hex"})", R"({"timestamp":"yesterday"})"}) {
+        R"({"value":"x","encoding":"hex"})", R"({"timestamp":"yesterday"})", R"({"timestamp":1.5})",
+        R"({"timestamp":18446744073709551615})", R"({"partition":1.0})", R"({"value":"x"} {})",
+        R"({"value":"\ud800"})", R"({"vaule":"x"})"}) {
     const auto record = record_from_json(line);
     ASSERT_FALSE(record.ok()) << line;
     EXPECT_EQ(record.error().code, Code::kInvalidArgument);

@@ -111,6 +111,12 @@ void Table::add(std::vector<std::string> row) {
 }
 
 std::string Table::text() const {
+  std::string out;
+  for_each_line([&](std::string_view line) { out += line; });
+  return out;
+}
+
+void Table::for_each_line(const std::function<void(std::string_view)>& take) const {
   const auto characters = [](const std::string& cell) {
     return static_cast<size_t>(
         std::ranges::count_if(cell, [](char byte) { return (byte & 0xc0) != 0x80; }));
@@ -120,16 +126,14 @@ std::string Table::text() const {
     widths.resize(std::max(widths.size(), row.size()));
     for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], characters(row[i]));
   }
-  std::string out;
   for (const auto& row : rows_) {
     std::string line;
     for (size_t i = 0; i < row.size(); ++i) {
       line += row[i];
       if (i + 1 < row.size()) line += std::string(widths[i] - characters(row[i]) + 2, ' ');
     }
-    out += line + "\n";
+    take(line += '\n');
   }
-  return out;
 }
 
 std::string json_line(const Json& document) {

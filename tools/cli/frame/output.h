@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
@@ -55,6 +56,8 @@ class Table {
   explicit Table(std::vector<std::string> head) { rows_.push_back(std::move(head)); }
   void add(std::vector<std::string> row);
   std::string text() const;
+  /// Each line ends with a line feed.
+  void for_each_line(const std::function<void(std::string_view)>& take) const;
 
  private:
   std::vector<std::vector<std::string>> rows_;

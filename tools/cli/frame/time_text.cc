@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstdio>
 #include <ctime>
 #include <optional>
 
+#include "base/check.h"
 #include "base/decimal.h"
 #include "base/moment.h"
 #include "base/option_types.h"
@@ -87,20 +87,31 @@ Result<int64_t> check_timestamp_ms(int64_t ms) {
 }
 
 std::string rfc3339(int64_t milliseconds) {
+  std::string text;
+  append_rfc3339(text, milliseconds);
+  return text;
+}
+
+// strftime and snprintf would take longer than all else that is printed of a record.
+void append_rfc3339(std::string& out, int64_t milliseconds) {
   int64_t seconds = milliseconds / 1000;
-  int64_t rest = milliseconds % 1000;
+  auto rest = static_cast<int>(milliseconds % 1000);
   if (rest < 0) {
     rest += 1000;
     --seconds;
   }
   const time_t when = seconds;
   std::tm utc{};
-  if (gmtime_r(&when, &utc) == nullptr) return std::to_string(milliseconds);
-  std::array<char, 64> text{};
-  std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &utc);
-  std::array<char, 8> fraction{};
-  std::snprintf(fraction.data(), fraction.size(), ".%03dZ", static_cast<int>(rest));
-  return std::string(text.data()) + fraction.data();
+  CHECK(gmtime_r(&when, &utc) != nullptr);  // the year of any such number fits
+  std::array<char, 20> text{};
+  char* end = text.data();
+  const auto digit = [](int number) { return static_cast<char>('0' + number % 10); };
+  for (const auto& [before, number] :
+       {std::pair('-', utc.tm_mon + 1), std::pair('-', utc.tm_mday), std::pair('T', utc.tm_hour),
+        std::pair(':', utc.tm_min), std::pair(':', utc.tm_sec), std::pair('.', rest / 10)})
+    end = std::ranges::copy(std::array{before, digit(number / 10), digit(number)}, end).out;
+  std::ranges::copy(std::array{digit(rest), 'Z'}, end);
+  out.append(std::to_string(utc.tm_year + 1900)).append(text.data(), text.size());
 }
 
 std::string age_text(int64_t ms) {

@@ -24,6 +24,7 @@ Result<int64_t> check_timestamp_ms(int64_t ms);
 
 /// "2026-05-04T10:11:12.123Z"
 std::string rfc3339(int64_t milliseconds_since_1970);
+void append_rfc3339(std::string& out, int64_t milliseconds_since_1970);
 
 /// Rounded down to two units: "45s", "12m5s", "3d4h".
 std::string age_text(int64_t ms);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 
 #include "tools/cli/records/range_printer.h"
 
@@ -13,43 +14,23 @@ class LatestValues : public RangePrinter {
   using RangePrinter::RangePrinter;
 
   /// A record without a value removes its key. One without a key is ignored.
-  client::Result<void> on_record(const client::ConsumedRecord& record) override {
-    if (!record.key) return {};
-    const std::pair key(*record.key, record.where.partition);
-    if (record.value) {
-      records_[key] = record;
-    } else {
-      records_.erase(key);
-    }
-    return {};
-  }
+  client::Result<void> on_record(const client::ConsumedRecord& record) override;
   client::Result<uint64_t> processed(uint64_t given, bool /*is_last*/) override { return given; }
-
-  /// In the order of the keys, at most `limit`.
-  void print(uint64_t limit) {
-    Invocation& invocation = this->invocation();
-    RecordView& view = this->view();
-    const bool is_table = !view.has_pattern() && invocation.format == OutputFormat::kTable;
-    Table table({"KEY", "VALUE"});
-    view.use_keys();
-    uint64_t shown = 0;
-    for (const auto& [key, record] : records_) {
-      if (shown == limit) break;
-      const auto decoded = view.select(invocation, record);
-      if (!decoded) continue;
-      if (is_table) {
-        table.add({field_text(record.key, decoded->key), field_text(record.value, decoded->value)});
-      } else {
-        view.write(invocation, record, *decoded, shown == 0);
-      }
-      ++shown;
-    }
-    if (is_table) invocation.out->write(table.text());
-    end_records(invocation, shown > 0);
-  }
+  /// In the order of the keys, at most `limit`. It frees each record that it has printed.
+  void print(uint64_t limit);
 
  private:
-  std::map<std::pair<std::string, int32_t>, client::ConsumedRecord> records_;
+  struct Latest {
+    std::string value;
+    int64_t offset = 0;
+    int64_t timestamp_ms = 0;
+    std::optional<int64_t> append_time_ms;
+    std::unique_ptr<std::vector<client::Header>> headers;  ///< null if there are none
+  };
+  client::ConsumedRecord take_first();
+
+  std::string topic_;
+  std::map<std::pair<std::string, int32_t>, Latest> records_;  ///< by key and partition
 };
 
 }  // namespace strandlog::tools

@@ -3,7 +3,7 @@
 
 #include "base/printable.h"
 #include "tools/cli/records/partitioners.h"
-#include "tools/cli/records/record_format.h"
+#include "tools/cli/records/record_json.h"
 
 namespace strandlog::tools {
 
