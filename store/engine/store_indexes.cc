@@ -5,6 +5,11 @@
 #include "store/engine/shard_store.h"
 
 namespace strandlog::store {
+namespace {
+
+constexpr uint64_t kLongReplayBytes = 4u << 20;
+
+}  // namespace
 
 // Behind a segment's recorded end lie entries that a truncation or a crash has left there. A start
 // from the older checkpoint, or the repair of a journal, may still read them.
@@ -42,7 +47,14 @@ bool ShardStore::wind_down() {
   if (writing() || dirty() || !direct_.held().empty() ||
       checkpoint_.phase() != Checkpoint::Phase::kIdle)
     return false;
-  if (bytes_since_checkpoint_ >= kPieceBytes && newest_image_ >= damaged_until_) {
+  const auto has_long_segment = [this](const auto& one) {
+    const SegmentWriter* writer = filer_.writer(one.first);
+    return writer != nullptr && IndexSaver::is_worth_it(writer->taken());
+  };
+  const bool is_worth_a_checkpoint = bytes_since_checkpoint_ >= kLongReplayBytes ||
+                                     (bytes_since_checkpoint_ >= kPieceBytes &&
+                                      std::ranges::any_of(table_.logs, has_long_segment));
+  if (is_worth_a_checkpoint && newest_image_ >= damaged_until_) {
     mark<"store: a clean stop takes a checkpoint">();
     begin_checkpoint();
     background();
@@ -50,8 +62,8 @@ bool ShardStore::wind_down() {
   }
   for (auto next = table_.logs.upper_bound(indexed_until_); next != table_.logs.end(); ++next) {
     const auto& [uid, log] = *next;
-    const SegmentWriter* writer = filer_.writer(uid);
-    if (log.in_service() && writer != nullptr && IndexSaver::is_worth_it(writer->taken())) {
+    if (log.in_service() && has_long_segment(*next)) {
+      const SegmentWriter* writer = filer_.writer(uid);
       if (!index_saver_.has_room()) return false;
       if (writer->idle()) index_saver_.save(uid, writer->taken(), writer->index());
     }
