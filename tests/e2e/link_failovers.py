@@ -50,7 +50,8 @@ def test_a_transfer_behind_an_open_transaction_is_absent_also_after_a_restore():
         other.produce("credits", "open")
         other.flush(c.DEADLINE)
         transfer(bank, "3")
-        c.wait_for("the debit is copied", lambda: b"3" in west.on_cluster("cat", "debits", "--read-uncommitted").stdout)
+        read_all = ("cat", "debits", "--read-uncommitted")
+        c.wait_for("the debit is copied", lambda: b"3" in west.on_cluster(*read_all).stdout)
         assert west.json("txn", "list") == []
 
         east.dev("kill", 1)
@@ -65,7 +66,8 @@ def test_a_transfer_behind_an_open_transaction_is_absent_also_after_a_restore():
 
 
 def test_a_tiered_copy_with_transactions_can_outgrow_its_disk():
-    with directory() as (_, archive), c.Cluster(1) as east, with_sources(1, archive | FAST | SMALL_DISK) as west:
+    small = FAST | SMALL_DISK
+    with directory() as (_, archive), c.Cluster(1) as east, with_sources(1, archive | small) as west:
         for k in (east, west):
             k.on_cluster("topic", "create", "debits", "credits")
         west.on_cluster("topic", "set", "debits", *TIERED)
@@ -116,7 +118,8 @@ def test_a_group_that_reads_other_topics_here_gets_its_offsets():
             web.produce(k, topic, b"1\n2\n")
         east.on_cluster("offsets", "set", "billing", "theirs", "--to=1", "--yes")
         settings = {"bootstrap.servers": west.kafka_servers, "group.id": "billing"}
-        with contextlib.closing(confluent_kafka.Consumer(settings | {"auto.offset.reset": "earliest"})) as member:
+        settings["auto.offset.reset"] = "earliest"
+        with contextlib.closing(confluent_kafka.Consumer(settings)) as member:
             member.subscribe(["ours"])
             assert member.poll(c.DEADLINE).value() == b"1"
             link(west, east)

@@ -22,7 +22,7 @@ from browser import Browser
 from cluster import await_health, same
 from link_steps import add_source, await_copy, dump, says, with_sources
 from proxy import Door
-from queue_steps import await_condition, work
+from queue_steps import work
 
 pytestmark = pytest.mark.sanitizers
 
