@@ -1,7 +1,6 @@
 #include "broker/api/change_text.h"
 
 #include <array>
-#include <format>
 
 #include "broker/api/request_traits.h"
 #include "broker/common/dynamic_config_table.h"
@@ -153,7 +152,7 @@ struct ChangeTexts {
     if (verb.empty() || request.dry_run) return {};
     Texts texts;
     for (const std::string& topic : request.promoted_topics)
-      texts.push_back(std::format("{} topic {} of link {}", verb, topic, request.name));
+      texts.push_back(std::string(verb).append(" topic " + topic + " of link " + request.name));
     for (const std::string& group : request.promoted_groups)
       texts.push_back("promote group " + group + " of link " + request.name);
     return texts.empty() ? Texts{verb + " link " + request.name} : texts;

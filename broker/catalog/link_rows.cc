@@ -1,7 +1,5 @@
 #include "broker/catalog/link_rows.h"
 
-#include <format>
-
 #include "base/decimal.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/topic_config_table.h"
@@ -155,10 +153,14 @@ Result<void> check_queue_not_linked(const Catalog& catalog, const std::string& q
       continue;
     for (const std::string& topic : topics_of_queue(catalog, queue)) {
       if (is_link_target(catalog, catalog.topic_named(topic), link))
-        return Error{Code::kConflict,
-                     std::format("queue \"{}\" is a copy: change it at the source, or first run "
-                                 "`strandlog link promote {} --groups` with its name",
-                                 queue, name)};
+        return Error{
+            Code::kConflict,
+            std::string("queue \"")
+                .append(queue)
+                .append(
+                    "\" is a copy: change it at the source, or first run `strandlog link promote ")
+                .append(name)
+                .append(" --groups` with its name")};
     }
   }
   return {};

@@ -1,6 +1,6 @@
 #include "broker/catalog/old_link_rows.h"
 
-#include <ranges>
+#include <algorithm>
 
 #include "broker/catalog/row_text.h"
 #include "wire/queue/messages.h"
@@ -18,8 +18,10 @@ constexpr std::pair<const char*, ClaimsOfKind> kClaimParts[] = {{"acls", &Source
 
 std::vector<std::string> split_row_text(std::string_view text, char separator) {
   std::vector<std::string> all;
-  for (const auto part : std::views::split(text, separator)) {
-    if (!part.empty()) all.emplace_back(part.begin(), part.end());
+  while (!text.empty()) {
+    const std::string_view part = text.substr(0, text.find(separator));
+    if (!part.empty()) all.emplace_back(part);
+    text.remove_prefix(std::min(text.size(), part.size() + 1));
   }
   return all;
 }

@@ -94,7 +94,7 @@ std::optional<wire::ChangeConfigs> plan_own_configs(const Catalog& catalog,
   std::string kept;
   for (const auto& [name, value] : topic.settings) {
     if (lists_inherited(inherited, name, value) && !request.set.contains(name) &&
-        !std::ranges::contains(request.unset, name))
+        std::ranges::count(request.unset, name) == 0)
       kept += inherited_entry(name, value);
   }
   if (kept == inherited) return std::nullopt;

@@ -95,7 +95,8 @@ Result<void> abort_rest(LinkContext& context, Replica& leader) {
   if (link == nullptr || link->state != LinkRow::State::kFailedOver ||
       !due_commits(context.catalog, leader).empty())
     return Error{Code::kStale, "its transactions cannot be aborted now"};
-  for (const auto& [producer, one] : auto(leader.stored->producers.transactions().open())) {
+  auto open = leader.stored->producers.transactions().open();  // a copy, because markers change it
+  for (const auto& [producer, one] : std::exchange(open, {})) {
     if (Marker::is_copied(producer))
       TRY(append_copy_marker(
           context, leader, {.producer = producer, .rest = {{one.first_index, one.first_offset}}}));

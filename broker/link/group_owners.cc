@@ -1,7 +1,5 @@
 #include "broker/link/group_owners.h"
 
-#include <format>
-
 #include "broker/catalog/queue_registry.h"
 
 namespace strandlog::broker {
@@ -18,8 +16,8 @@ Async<bool> is_links_queue(SyncRound& round, std::string name) {
   for (const auto& item : items) {
     if (item.error) co_return to_error(*item.error);
   }
-  co_return std::ranges::contains(items, round.link_number(),
-                                  &wire::QueueOffsetsAnswer::Item::copied_by);
+  co_return std::ranges::count(items, round.link_number(),
+                               &wire::QueueOffsetsAnswer::Item::copied_by) > 0;
 }
 
 // When a link begins, a queue that reads one of its topics is an earlier copy or the original.
@@ -87,10 +85,10 @@ Async<> note_collisions(SyncRound& round) {
     round.check(LinkSubject::group(name), other);
     group.has_collision = !other.ok() || !other->empty();
     if (!other.ok() || other->empty()) continue;
-    const std::string line = std::format(
-        "{} {} is not copied, because {} has that name here: give one of them another name, or "
-        "leave topic {} out with --exclude",
-        group.is_queue ? "queue" : "group", name, *other, *group.topics.begin());
+    const std::string line = (group.is_queue ? "queue " : "group ") + name +
+                             " is not copied, because " + *other +
+                             " has that name here: give one of them another name, or leave topic " +
+                             *group.topics.begin() + " out with --exclude";
     round.gap(line);
     round.doubt_group(name, line);
     if (round.link.id.empty()) round.collisions.push_back(line);

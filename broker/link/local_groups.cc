@@ -27,8 +27,9 @@ GroupTopics select_own_groups(const SyncRound& round, const LocalOffsets& all,
   for (const auto& [queue, topics] : catalog.configs().tables().subscriptions) {
     for (const auto& [topic, subscription] : topics) add(queue, catalog.topic(topic));
   }
-  for (const auto& [name, link] : links_of(catalog))
-    std::erase_if(linked, [&](const auto& one) { return is_group_promoted(catalog, link, one); });
+  for (const auto& link : links_of(catalog))
+    std::erase_if(linked,
+                  [&](const auto& one) { return is_group_promoted(catalog, link.second, one); });
   std::erase_if(own, [&](const auto& one) { return linked.contains(one.first); });
   return own;
 }

@@ -191,7 +191,7 @@ void ProgressSync::note_waiting(SyncRound& round) const {
       (is_open ? " has the records behind an open transaction of the source" : " has caught up");
   const bool is_late = round.context.turn.now >= held->read_at.plus_ms(kLongWaitMs);
   if ((is_late && (applied_at_ || is_open)) ||
-      std::ranges::contains(round.progress().findings.gaps, line))
+      std::ranges::count(round.progress().findings.gaps, line) > 0)
     return round.gap(line);
   if (!applied_at_ || round.context.turn.now >= held->read_at.plus_ms(kLinkAlarmMs))
     round.note(line);

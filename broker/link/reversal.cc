@@ -1,7 +1,5 @@
 #include "broker/link/reversal.h"
 
-#include <format>
-
 #include "base/mutant.h"
 #include "base/quantity_text.h"
 #include "broker/catalog/queue_registry.h"
@@ -40,7 +38,7 @@ void refuse_reversal(SyncRound& round, const std::string& name, const std::strin
   const CatalogTopic* topic = round.context.catalog.topic_named(name);
   std::set<std::string> choices;
   for (const auto& [config, value] : topic != nullptr ? topic->settings : SettingMap()) {
-    if (is_local_choice(config)) choices.insert(std::format("{}={}", config, value));
+    if (is_local_choice(config)) choices.insert(std::string(config).append("=").append(value));
   }
   add_link_names(round.findings.notes,
                  "a new copy of topic " + name +
@@ -154,6 +152,7 @@ Async<> check_unmatched_groups(SyncRound& round) {
   const Catalog& catalog = round.context.catalog;
   AWAIT_ASSIGN(const auto listed, list_local_groups(round.context));
   std::vector<std::string> names;
+  names.reserve(listed.size());
   for (const auto& [name, group] : listed) names.push_back(name);
   AWAIT_ASSIGN(const LocalOffsets all, read_local_offsets(round.context, std::move(names)));
   const std::set<std::string> unmatched = find_unmatched_groups(round, all);

@@ -87,7 +87,7 @@ Async<std::vector<std::string>> find_unmigrated(SyncRound& round, bool ignores_g
     const CatalogTopic* own = round.context.catalog.topic_named(name);
     const bool is_by_name = round.progress().topics.contains(name);
     if (own != nullptr &&
-        (std::ranges::contains(round.progress().ends, own->id, &wire::PromotedEnds::topic) ||
+        (std::ranges::count(round.progress().ends, own->id, &wire::PromotedEnds::topic) > 0 ||
          round.target_of(name) != nullptr)) {
       round.promoted.insert(name);
     } else if (is_by_name ||

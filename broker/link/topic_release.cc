@@ -87,7 +87,7 @@ Async<> release_topic(LinkContext& context, TopicId id, LinkRow link) {
   const LinkProgress& progress = progress_of_link(context.catalog, link.name);
   const auto promoted = progress.topics.find(context.catalog.topic(id)->name);
   bool is_complete = link.state == LinkRow::State::kPromoted &&
-                     std::ranges::contains(progress.ends, id, &wire::PromotedEnds::topic);
+                     std::ranges::count(progress.ends, id, &wire::PromotedEnds::topic) > 0;
   if (promoted != progress.topics.end() && promoted->second.id == id) {
     is_complete = !promoted->second.has_failed_over;
     link.unseen_ms = promoted->second.unseen_ms;

@@ -113,7 +113,7 @@ Async<> WholeQueues::capture(SyncRound& round, SourceMoment& moment) {
   kafka::LinkStateRequest request{{round.topics.begin(), round.topics.end()}};
   request.topics.insert(request.topics.end(), round.promoted.begin(), round.promoted.end());
   AWAIT_ASSIGN(SourceState state, read_source_state(round.client, std::move(request)));
-  QueueCapture& fresh = moment.queues.emplace(std::move(state));
+  QueueCapture& fresh = moment.queues.emplace(QueueCapture{std::move(state)});
   for (const auto& [name, queue] : fresh.state.queues) {
     if (round.is_promoted(LinkSubject::group(name)) || (queue.deliveries.empty() && !queue.problem))
       continue;

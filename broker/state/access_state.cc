@@ -60,9 +60,10 @@ void add_access(const StateMove& move, AccessCommands commands, const std::set<s
   for (wire::ChangeAccess& command : commands)
     changes.commands.emplace_back(wire::AlterAccessRequest{std::move(command)});
   for (auto [cluster, claims] : move.image.links.claims) {
-    const bool has_link = std::ranges::any_of(kept, [&](const std::string& name) {
-      return move.image.links.rows.at(name).cluster == cluster;
-    });
+    const bool has_link =
+        std::ranges::any_of(kept, [&, &source = cluster](const std::string& name) {
+          return move.image.links.rows.at(name).cluster == source;
+        });
     for (const ClaimsOfKind kind : kClaimKinds) {
       for (auto& [subject, claim] : claims.*kind) claim.is_inherited |= !has_link;
     }

@@ -1,7 +1,5 @@
 #include "broker/state/followed_topics.h"
 
-#include <format>
-
 #include "broker/catalog/backup_rows.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/common/topic_config_table.h"
@@ -37,9 +35,10 @@ void follow_topic(const StateMove& move, const store::TopicPoint& source,
   for (const auto& [name, value] : source.retention) {
     if (defaults.at(name) == value || !wanted.emplace(name, value).second) continue;
     pinned += inherited_entry(name, value);
-    changes.note(effects::kDropped, "config",
-                 std::format("{}={} (here {})", name, value, defaults.at(name)),
-                 "the copies keep these defaults of the source, but new topics get this cluster's");
+    changes.note(
+        effects::kDropped, "config",
+        std::string(name).append("=").append(value).append(" (here " + defaults.at(name) + ")"),
+        "the copies keep these defaults of the source, but new topics get this cluster's");
   }
   const auto partitions = static_cast<uint32_t>(source.partitions.size());
   const CatalogTopic* copy = move.catalog.topic_named(source.name);

@@ -59,7 +59,7 @@ MovedAccess::MovedAccess(LinkOwners owners, const AccessTables& here,
     if (acl.resource != security::Resource::kGroup || !lets_read(acl)) continue;
     for (auto group = owners_.moved_groups.lower_bound(acl.name);
          group != owners_.moved_groups.end() && covers_any_of(acl, {*group}); ++group)
-      users_[acl.user].insert_range(owners_.own_groups.at(*group));
+      users_[acl.user].merge(std::set<std::string>(owners_.own_groups.at(*group)));
   }
 }
 

@@ -18,7 +18,7 @@ struct SegmentKey {
 
   SegmentKey(Uid owner, const SegmentRange& range)
       : uid(owner), first(range.first), term(range.term), chain(range.end.chain) {}
-  auto operator<=>(const SegmentKey&) const = default;
+  auto operator<=>(const SegmentKey&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 class IndexCache {

@@ -1,8 +1,5 @@
 // Applications run at a source, beside long transactions, and its standby takes over at a random
 // moment.
-#include <format>
-#include <ranges>
-
 #include "strandlog/queue.h"
 #include "tests/sim/small_link.h"
 
@@ -52,8 +49,10 @@ class FailoverStory : public LinkedClusters {
   /// I71. Only a controller that changes while it copies a moment makes a transaction repeat.
   void check(bool may_repeat) {
     const FailoverValues debits = values_of("debits"), credits = values_of("credits");
-    require(std::ranges::equal(std::views::keys(debits), std::views::keys(credits)),
-            std::format("{} debits have {} credits", debits.size(), credits.size()));
+    const auto key = &FailoverValues::value_type::first;
+    require(std::ranges::equal(debits, credits, {}, key, key),
+            std::to_string(debits.size()) + " debits have " + std::to_string(credits.size()) +
+                " credits");
 
     auto group = west.admin().describe_group("billing");
     const int64_t next = group.ok() ? group->offsets[{"orders", 0}] : 0;

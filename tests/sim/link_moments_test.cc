@@ -45,7 +45,7 @@ class LinkMoments : public testing::Test, public SmallLink {
     ASSERT_TRUE(east.admin().set_offsets("readers", {{{"plain", 0}, offset}}).ok());
   }
   Link fail_over_topic(const std::string& topic) {
-    const Link report = ask(west, {.action = Action::kFailOverTopics, .promoted_topics = {topic}});
+    Link report = ask(west, {.action = Action::kFailOverTopics, .promoted_topics = {topic}});
     settle();
     return report;
   }

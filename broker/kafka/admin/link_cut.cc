@@ -1,7 +1,5 @@
 #include "broker/kafka/admin/link_cut.h"
 
-#include <format>
-
 #include "broker/catalog/feature_level.h"
 #include "store/codec.h"
 #include "wire/codec.h"
@@ -135,8 +133,9 @@ class CutTaker {
   const Router router_ = call_.broker.router();
   const Catalog& catalog_ = router_.catalog();
   const uint64_t attempt_ =
-      kLinkAttempt | wire::queue_hash(std::format("{} {} {}", call_.backend.config().id.value,
-                                                  call_.connection, router_.now().us));
+      kLinkAttempt |
+      wire::queue_hash(std::to_string(call_.backend.config().id.value) + " " +
+                       std::to_string(call_.connection) + " " + std::to_string(router_.now().us));
   wire::LinkStepRequest ends_{wire::LinkStepRequest::Step::kCut, catalog_.applied().value};
   std::set<TopicId> topics_;
   Items coordinators_, positions_;
