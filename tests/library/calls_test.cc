@@ -118,6 +118,7 @@ struct Application {
         CALL(admin.verify_link("l")),
         CALL(admin.promote_link("l")),
         CALL(admin.fail_over_link("l")),
+        CALL(admin.fail_over_topics("l", {"t"})),
         CALL(admin.delete_link("l")),
         CALL(admin.create_restore_point()),
         CALL(admin.begin_restore({})),
