@@ -1,6 +1,7 @@
 #include "tools/cli/queue/job_process.h"
 
-#include <spawn.h>
+#include <fcntl.h>
+#include <sched.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -90,6 +91,46 @@ Result<std::string> with_interpreter_checked(const std::string& path) {
                               (line.ends_with('\r') ? "; the script has Windows line ends" : "")};
 }
 
+struct Launch {
+  const char* program;
+  std::vector<char*> arguments, variables;
+  int input, delay;  ///< descriptors; `delay` may be -1
+  const JobGuardian& guardian;
+  int error;
+};
+
+bool inherit_as(int descriptor, int number) {
+  return (descriptor == number ? fcntl(number, F_SETFD, 0) : dup2(descriptor, number)) >= 0;
+}
+
+// It runs in the worker's memory, so it makes only system calls.
+int become_job(void* argument) {
+  Launch& launch = *static_cast<Launch*>(argument);
+  setpgid(0, 0);
+  launch.guardian.watch(getpid());
+  std::signal(SIGPIPE, SIG_DFL);
+  if (inherit_as(launch.input, STDIN_FILENO) &&
+      (launch.delay < 0 || inherit_as(launch.delay, DelayFile::kDescriptor)))
+    execve(launch.program, launch.arguments.data(), launch.variables.data());
+  launch.error = errno;
+  return 1;
+}
+
+// The job reports itself to the guardian before its program starts. After posix_spawn(), the worker
+// could be killed before it had done that.
+pid_t spawn(Launch& launch) {
+  alignas(std::max_align_t) std::array<char, 64u << 10> stack{};
+  const pid_t process =
+      ::clone(become_job, stack.data() + stack.size(), CLONE_VM | CLONE_VFORK | SIGCHLD, &launch);
+  if (process < 0) {
+    launch.error = errno;
+  } else if (launch.error != 0) {
+    launch.guardian.forget(process);
+    waitpid(process, nullptr, 0);
+  }
+  return process;
+}
+
 }  // namespace
 
 Result<std::string> find_program(const std::string& name) {
@@ -129,32 +170,23 @@ Result<std::optional<client::milliseconds>> DelayFile::read() const {
 
 // A file in memory takes a job of any size, whether the process reads it or not.
 Result<pid_t> start_job(const std::string& program, std::vector<std::string> arguments,
-                        const client::Job& job, const JobExtras& extras) {
+                        const client::Job& job, const JobExtras& extras,
+                        const JobGuardian& guardian) {
   const std::string_view value = job.value ? std::string_view(*job.value) : "";
   const int input = memfd_create("job", MFD_CLOEXEC);
   int error = input < 0 ? errno : 0;
   if (error == 0 && pwrite(input, value.data(), value.size(), 0) != std::ssize(value))
     error = ENOMEM;
-  pid_t process = 0;
-  if (error == 0) {
-    posix_spawn_file_actions_t actions;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-    if (extras.delay != nullptr)
-      posix_spawn_file_actions_adddup2(&actions, extras.delay->fd(), DelayFile::kDescriptor);
-    posix_spawnattr_t attributes;
-    posix_spawnattr_init(&attributes);
-    sigset_t ignored_here;
-    sigemptyset(&ignored_here);
-    sigaddset(&ignored_here, SIGPIPE);
-    posix_spawnattr_setsigdefault(&attributes, &ignored_here);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-    std::vector<std::string> variables = job_environment(job, extras.passes_headers);
-    error = posix_spawn(&process, program.c_str(), &actions, &attributes,
-                        null_terminated(arguments).data(), null_terminated(variables).data());
-    posix_spawnattr_destroy(&attributes);
-    posix_spawn_file_actions_destroy(&actions);
-  }
+  std::vector<std::string> variables = job_environment(job, extras.passes_headers);
+  Launch launch{program.c_str(),
+                null_terminated(arguments),
+                null_terminated(variables),
+                input,
+                extras.delay != nullptr ? extras.delay->fd() : -1,
+                guardian,
+                error};
+  const pid_t process = error == 0 ? spawn(launch) : 0;
+  error = launch.error;
   if (input >= 0) close(input);
   if (error != 0) return Error{Code::kIo, "cannot start " + program + ": " + std::strerror(error)};
   return process;

@@ -11,6 +11,7 @@
 
 #include "base/result.h"
 #include "strandlog/queue.h"
+#include "tools/cli/queue/job_guardian.h"
 
 namespace strandlog::tools {
 
@@ -43,9 +44,10 @@ struct JobExtras {
 };
 
 /// The job's value is the process's stdin, and STRANDLOG_JOB_* variables describe the job.
-/// The process leads a new process group.
+/// The process leads a new process group, which the guardian watches.
 Result<pid_t> start_job(const std::string& program, std::vector<std::string> arguments,
-                        const client::Job& job, const JobExtras& extras);
+                        const client::Job& job, const JobExtras& extras,
+                        const JobGuardian& guardian);
 
 struct JobEnd {
   std::string failure;             ///< empty for exit status 0

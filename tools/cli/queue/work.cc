@@ -98,8 +98,8 @@ class JobRunner {
       ASSIGN(delay, DelayFile::create());
     }
     const JobExtras extras{invocation_.values.flag("headers"), delay ? &*delay : nullptr};
-    ASSIGN(const pid_t process, start_job(program_, {words.begin() + 1, words.end()}, job, extras));
-    guardian_.watch(process);
+    ASSIGN(const pid_t process,
+           start_job(program_, {words.begin() + 1, words.end()}, job, extras, guardian_));
     job.value.reset();
     running_.push_back({std::move(job), process, last_start_, last_start_});
     running_.back().delay = std::move(delay);
