@@ -36,15 +36,24 @@ void LinkController::tick() {
     checking_holds_.emplace(release_read_holds(context_));
   }
   if (releasing_ && releasing_->is_done()) {
-    if (!releasing_->take().ok()) released_catalog_ = {};
+    if (!releasing_->take().ok()) released_version_ = {};
     releasing_.reset();
   }
-  if (releasing_ || released_catalog_ == context_.catalog.applied() ||
-      context_.turn.now < next_release_)
-    return;
-  released_catalog_ = context_.catalog.applied();
+  if (releasing_ || context_.turn.now < next_release_ || !is_release_due()) return;
   next_release_ = context_.turn.now.plus_ms(kReleaseCheckMs);
   releasing_.emplace(release_linked_topics(context_));
+}
+
+// A release visits every topic, so the creation of an ordinary one must not start it.
+bool LinkController::is_release_due() {
+  const Catalog& catalog = context_.catalog;
+  const auto& partitions = catalog.by_creation();
+  const uint64_t first_new = std::exchange(released_creation_, catalog.next_creation());
+  return std::exchange(released_version_, catalog.serving_version()) != catalog.serving_version() ||
+         std::any_of(partitions.lower_bound(first_new), partitions.end(), [&](const auto& one) {
+           const CatalogTopic* topic = catalog.topic(one.second.topic);
+           return topic != nullptr && is_linked(*topic);
+         });
 }
 
 void LinkController::follow_rows() {

@@ -27,6 +27,7 @@ class LinkController {
   Async<LinkRow> change(const std::string& name, const std::string& id,
                         wire::ChangeLink::Transition transition);
   Async<LinkRow> store_options(SyncRound& round, std::optional<LinkRow> existing, bool reverses);
+  bool is_release_due();
   /// Gives each row its LinkSync. A request may keep one whose row has changed.
   void follow_rows();
   /// Null if the row has changed.
@@ -35,7 +36,10 @@ class LinkController {
   LinkContext& context_;
   uint64_t last_verification_ = 0;
   std::map<std::string, std::shared_ptr<LinkSync>> syncs_;
-  Index followed_catalog_, released_catalog_;
+  Index followed_catalog_;
+  /// Catalog::serving_version() and next_creation() when topics were last examined for a release.
+  Index released_version_;
+  uint64_t released_creation_ = 0;
   Time next_release_, next_hold_check_;
   std::optional<Async<>> releasing_, checking_holds_;
 };
