@@ -373,6 +373,7 @@ struct Request {
   uint64_t minimum_catalog_index = 0;  ///< answer from a catalog at least this new, or kStale
   RequestBody body;
   std::optional<OnBehalfOf> on_behalf_of = {};
+  bool has_packed_frames = false;  ///< only after Answer::reads_packed_frames on this connection
   bool operator==(const Request&) const = default;
 };
 
@@ -762,6 +763,7 @@ struct Answer {
   AnswerBody body;
   /// Only in a response that one broker forwards to another: the blob frames of a FetchAnswer.
   std::vector<std::string> forwarded_frames = {};
+  bool reads_packed_frames = false;  ///< the broker takes Request::has_packed_frames
   bool operator==(const Answer&) const = default;
 };
 

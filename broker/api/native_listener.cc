@@ -5,6 +5,7 @@
 #include "broker/api/request_traits.h"
 #include "broker/common/counters.h"
 #include "wire/codec.h"
+#include "wire/packing/packed_frames.h"
 
 namespace strandlog::broker {
 namespace {
@@ -21,10 +22,14 @@ void NativeListener::on_message(const NetEvent& event) {
     return to.fail(Code::kDenied, event.denial);
   }
   auto request = wire::decode_request(event.message.control);
-  if (!request.ok()) {
+  const auto frames = request.ok() && request->has_packed_frames
+                          ? wire::unpack_frames(event.message.blobs)
+                          : Result<std::vector<Bytes>>(event.message.blobs);
+  if (!request.ok() || !frames.ok()) {
     ++metrics_.counters[counter_name("requests_malformed_total")];
     const ReplyTo to{&responder_, event.link, wire::request_id_of(event.message.control)};
-    return to.fail(request.error().code, request.error().text);
+    const Error& why = request.ok() ? frames.error() : request.error();
+    return to.fail(why.code, why.text);
   }
   RequestMetrics& metrics = metrics_.requests[{"native", traits_of(request->body).name}];
   ReplyTo to{&responder_, event.link, request->id, {}, turn_.now, &metrics};
@@ -34,7 +39,7 @@ void NativeListener::on_message(const NetEvent& event) {
   if (const auto counted = security_.quotas.use_link(to.principal, event.link); !counted.ok())
     return to.fail(counted.error().code, counted.error().text);
   note_request(to, request->client_id);
-  dispatcher_.dispatch(to, std::move(*request), event.message.blobs);
+  dispatcher_.dispatch(to, std::move(*request), *frames);
 }
 
 // ZeroMQ does not report a closed connection, so each new one checks a few of the others.
@@ -72,8 +77,9 @@ void NativeResponder::count_dropped(LinkId link) {
 void NativeResponder::respond(const ReplyTo& to, wire::AnswerBody body,
                               std::vector<Bytes> records) {
   const bool has_records = !records.empty();
-  const wire::Answer answer{to.request, broker_state_.cluster, to.throttle_ms, std::nullopt,
-                            std::move(body)};
+  wire::Answer answer{to.request, broker_state_.cluster, to.throttle_ms, std::nullopt,
+                      std::move(body)};
+  answer.reads_packed_frames = true;
   if (transport_.send(to.link, Message{wire::encode(answer), std::move(records)}))
     return count_response(to, turn_.now);
   if (has_records) {  // a short error may still fit

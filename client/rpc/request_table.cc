@@ -5,6 +5,7 @@
 
 #include "client/rpc/error.h"
 #include "wire/codec.h"
+#include "wire/packing/packed_frames.h"
 
 namespace strandlog::client {
 namespace {
@@ -114,6 +115,8 @@ bool RequestTable::transmit(Time now, Link& link, uint64_t id, Outgoing outgoing
   request.trace_id = id;
   request.minimum_catalog_index = outgoing.minimum_catalog_index;
   request.body = std::move(outgoing.body);
+  request.has_packed_frames = link.takes_packed_frames && wire::is_worth_packing(outgoing.blobs);
+  if (request.has_packed_frames) outgoing.blobs = {wire::pack_frames(outgoing.blobs)};
   Message message{wire::encode(request), std::move(outgoing.blobs)};
   ++link.statistics.requests;
   link.statistics.sent_bytes += message.byte_count();
@@ -219,6 +222,7 @@ void RequestTable::refused(Time now, const std::string& address, Refusal why) {
 void RequestTable::went_up(Time now, const std::string& address) {
   Link& link = links_[address];
   link.is_down = false;
+  link.takes_packed_frames = false;
   link.late_at = kNoDeadline;
   link.failure.clear();
   ++link.statistics.connects;
@@ -241,6 +245,7 @@ void RequestTable::answered(Time now, const NetEvent& event) {
   if (pending == pending_.end() || pending->second.link != event.link) return;
   Link& link = links_[pending->second.address];
   link.heard = now;
+  link.takes_packed_frames |= answer->reads_packed_frames;
   BrokerStatistics& counted = link.statistics;
   ++counted.responses;
   counted.received_bytes += event.message.byte_count();

@@ -99,6 +99,7 @@ class RequestTable {
     Time refused_at;
     Time late_at = kNoDeadline;  ///< while it connects
     bool is_down = false;
+    bool takes_packed_frames = false;  ///< the broker has said so on this connection
     std::string failure;  ///< as last reported
     BrokerStatistics statistics;
     /// With something unanswered, unless anything comes before.

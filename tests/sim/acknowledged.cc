@@ -3,6 +3,7 @@
 
 #include "base/record_batch.h"
 #include "tests/sim/violations.h"
+#include "wire/packing/packed_frames.h"
 
 namespace strandlog::sim {
 namespace {
@@ -23,13 +24,18 @@ store::ProducerBatch batch_in(ByteView frame) {
 
 }  // namespace
 
+std::vector<Bytes> frames_of(const Sighting& sighting, const wire::Request& request) {
+  const std::vector<Bytes>& blobs = sighting.message.blobs;
+  return request.has_packed_frames ? wire::unpack_frames(blobs).value() : blobs;
+}
+
 void Acknowledged::saw_request(const Sighting& sighting, const wire::Request& request) {
   const Key key{sighting.connection, request.id};
   const auto* fetch = std::get_if<wire::FetchRequest>(&request.body);
   if (fetch && !fetch->of_copy) fetched_at_[key] = ++now_;
   const auto* produce = std::get_if<wire::ProduceRequest>(&request.body);
   if (!produce || produce->acks != kByAll) return;
-  const std::vector<Bytes>& frames = sighting.message.blobs;
+  const std::vector<Bytes> frames = frames_of(sighting, request);
   size_t next = 0;
   for (const auto& item : produce->items) {
     Batches& batches = produces_[key].emplace_back();

@@ -14,6 +14,9 @@
 
 namespace strandlog::sim {
 
+/// The blob frames of a client's request, unpacked.
+std::vector<Bytes> frames_of(const Sighting& sighting, const wire::Request& request);
+
 /// Of what is acknowledged by all, whether the answer arrives or not.
 /// I17: a numbered batch has the same offset in every answer, by whichever broker.
 /// I9: a process that has acknowledged records counts them into the high watermark of every fetch

@@ -230,7 +230,7 @@ void watch_epochs(Story& story, std::set<int16_t>& epochs) {
     if (sighting.kind != ListenerKind::kClient || !sighting.to_server) return;
     auto request = wire::decode_request(sighting.message.control);
     if (!request.ok() || !std::holds_alternative<wire::ProduceRequest>(request->body)) return;
-    for (const Bytes& blob : sighting.message.blobs) {
+    for (const Bytes& blob : frames_of(sighting, *request)) {
       if (auto batch = store::producer_batch_of(blob)) epochs.insert(batch->epoch);
     }
   });

@@ -123,8 +123,8 @@ void Watch::saw_request(const Sighting& sighting) {
   if (!look_) return;
   const auto* produce = std::get_if<wire::ProduceRequest>(&request->body);
   if (produce && produce->acks > 0) {
-    asked_[{sighting.connection, request->id}] = {produce->acks,
-                                                  records_of(*produce, sighting.message.blobs)};
+    asked_[{sighting.connection, request->id}] = {
+        produce->acks, records_of(*produce, frames_of(sighting, *request))};
   }
 }
 

@@ -352,6 +352,8 @@ std::vector<Request> sample_requests() {
       ChangeLink{"l", "1", transition::Recover{sample_link()}}};
   std::vector<Request> out = {Request{}};
   for (RequestBody& body : bodies) out.push_back(request(std::move(body)));
+  out.push_back(request(ProduceRequest{}));
+  out.back().has_packed_frames = true;
   return out;
 }
 
@@ -481,6 +483,8 @@ std::vector<Answer> sample_answers() {
   Answer failed = answer({});
   failed.error = not_leader();
   out.push_back(failed);
+  out.push_back(answer(DoneAnswer{}));
+  out.back().reads_packed_frames = true;
   return out;
 }
 

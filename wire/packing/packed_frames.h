@@ -1,4 +1,4 @@
-// Packs the blob frames of a peer message into one (frames.md, "Packed frames").
+// Packs the blob frames of a message into one (frames.md, "Packed frames").
 #pragma once
 
 #include <vector>
