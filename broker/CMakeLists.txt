@@ -307,6 +307,7 @@ strandlog_library(broker
     replication/commit_list_sender.cc
     replication/peers.cc
     replication/raft_wire.cc
+    replication/read_confirmer.cc
     replication/replica_receives.cc
     replication/replica_sends.cc
     replication/replica_sweep.cc

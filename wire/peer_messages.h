@@ -65,6 +65,26 @@ struct CommitList {
   bool operator==(const CommitList&) const = default;
 };
 
+/// Asks whether the receiver's replicas still follow the sender's. It confirms the reads of many
+/// partitions at once.
+struct LeaderCheck {
+  struct Item {
+    Uid leader, follower;
+    Term term;
+    bool operator==(const Item&) const = default;
+  };
+  uint64_t number = 0;  ///< rises within a boot
+  std::vector<Item> items = {};
+  bool operator==(const LeaderCheck&) const = default;
+};
+
+struct LeaderVerdict {
+  BootId boot;  ///< of the process that has sent the check
+  uint64_t number = 0;
+  std::vector<uint32_t> refused = {};  ///< positions in LeaderCheck::items, rising
+  bool operator==(const LeaderVerdict&) const = default;
+};
+
 /// Who leads what, told to every broker; the higher term wins.
 struct LeaderNotice {
   GroupId group;
@@ -273,6 +293,8 @@ struct PeerMessage {
   std::optional<ReadBackReport> read_backs = {};  ///< with `faulty`
   /// To a seed, which responds on the same link with its `cluster`. Version 0.5.0 does not.
   bool asks_cluster = false;
+  std::optional<LeaderCheck> check = {};  ///< only to a broker that supports kLevelLeaderChecks
+  std::optional<LeaderVerdict> verdict = {};
   bool operator==(const PeerMessage&) const = default;
 };
 

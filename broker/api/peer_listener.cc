@@ -154,6 +154,9 @@ void PeerListener::route_contents(const wire::PeerMessage& message,
   }
   peers_.note_commit_lists(message);
   if (message.commits) replicas_.receive(message.from, *message.commits);
+  if (message.check) respond_to_check(message);
+  if (message.verdict && message.verdict->boot == self_.boot_id)
+    replicas_.read_confirmer().on_verdict(message.from, *message.verdict);
   for (const auto& notice : message.leaders) locator_.hear_of_leader(notice);
   if (!message.leaders.empty()) relay_notices(message);
   for (const auto& report : message.replicas) control_.on_report(report);
@@ -161,6 +164,17 @@ void PeerListener::route_contents(const wire::PeerMessage& message,
   for (const auto& survivor : message.survivors) control_.on_survivor(survivor);
   if (message.catalog_fetch) control_.on_fetch(message.from, *message.catalog_fetch);
   take_catalog_entries(message, frames, used);
+}
+
+void PeerListener::respond_to_check(const wire::PeerMessage& message) {
+  wire::LeaderVerdict verdict{message.boot_id, message.check->number};
+  for (uint32_t i = 0; i < message.check->items.size(); ++i) {
+    const wire::LeaderCheck::Item& item = message.check->items[i];
+    if (!replicas_.read_confirmer().follows(message.from, item) ||
+        misses_deletion(message.from, item.follower))
+      verdict.refused.push_back(i);
+  }
+  peers_.verdict(message.from, std::move(verdict));
 }
 
 // Such a leader still accepts records. Without this replica, it cannot acknowledge them.

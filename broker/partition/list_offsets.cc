@@ -35,7 +35,7 @@ void ListOffsets::handle(const ReplyTo& to, const wire::ListOffsetsRequest& requ
     uint64_t token = replicas_.new_ticket();
     pending.open.insert(i);
     owners_[token] = {id, i};
-    replicas_.read_index(*located.replica, token);
+    replicas_.read_confirmer().confirm(*located.replica, token);
   }
   if (pending.open.empty()) {
     finish(id);

@@ -147,6 +147,25 @@ void Peers::leaders(BrokerId to, std::vector<wire::LeaderNotice> notices) {
   for (const auto& notice : notices) control_box(found->second).leaders.push_back(notice);
 }
 
+bool Peers::supports(BrokerId broker, uint32_t level) const {
+  const auto found = peers_.find(broker);
+  return found != peers_.end() && found->second.supported_level >= level;
+}
+
+void Peers::check(BrokerId to, wire::LeaderCheck check) {
+  const auto found = peers_.find(to);
+  if (found == peers_.end()) return;
+  if (control_box(found->second).check) found->second.control_boxes.emplace_back();
+  found->second.control_boxes.back().check = std::move(check);
+}
+
+void Peers::verdict(BrokerId to, wire::LeaderVerdict verdict) {
+  const auto found = peers_.find(to);
+  if (found == peers_.end()) return;
+  if (control_box(found->second).verdict) found->second.control_boxes.emplace_back();
+  found->second.control_boxes.back().verdict = std::move(verdict);
+}
+
 void Peers::report(BrokerId to, wire::ReplicaReport report) {
   auto found = peers_.find(to);
   if (found != peers_.end()) control_box(found->second).replicas.push_back(report);
@@ -235,6 +254,8 @@ void Peers::transmit(LinkId link, wire::PeerMessage&& message, Outbox&& box) {
   message.survivors = std::move(box.survivors);
   message.catalog_fetch = box.catalog_fetch;
   message.catalog_entries = box.catalog_entries;
+  message.check = std::move(box.check);
+  message.verdict = std::move(box.verdict);
   message.request = std::move(box.request);
   message.request_for = box.request_for;
   message.response = std::move(box.response);
@@ -358,6 +379,7 @@ Peers::Verdict Peers::judge(const wire::PeerMessage& message, const ClusterId& c
   peer.lived_at = new_boot ? lived_at : std::max(peer.lived_at, lived_at);
   peer.store = message.store;
   peer.founding = message.founding;
+  peer.supported_level = message.supported_level;
   peer.compared = knows_us || (!new_boot && peer.compared);
   bool confirmed = knows_us && message.compared;
   // Who does not know our boot, or whose boot is news to us, is answered at once: the session

@@ -78,6 +78,10 @@ class Peers {
   bool append(BrokerId to, wire::RaftMessage message, std::vector<Bytes> frames);
   /// Goes with the next message on the control lane, which a heartbeat bounds. `at_once` makes one.
   void commit(BrokerId to, const wire::CommitNotice& notice, bool at_once);
+  /// As of the broker's last message.
+  bool supports(BrokerId broker, uint32_t level) const;
+  void check(BrokerId to, wire::LeaderCheck check);
+  void verdict(BrokerId to, wire::LeaderVerdict verdict);
   /// Repeats unacknowledged commit lists, and drops those of brokers without a session.
   void tick(const std::function<bool(BrokerId)>& has_session);
   void leaders(const std::vector<wire::LeaderNotice>& notices);  ///< to everyone
@@ -158,13 +162,15 @@ class Peers {
     std::vector<wire::SurvivorReport> survivors;
     std::optional<wire::CatalogFetch> catalog_fetch;
     std::optional<wire::CatalogEntries> catalog_entries;
+    std::optional<wire::LeaderCheck> check;
+    std::optional<wire::LeaderVerdict> verdict;
     std::vector<Bytes> frames;
     size_t bytes = 0;
     std::string request, response;
     BrokerId request_for;
     bool empty() const {
       return raft.empty() && leaders.empty() && replicas.empty() && members.empty() &&
-             survivors.empty() && !catalog_fetch && !catalog_entries;
+             survivors.empty() && !catalog_fetch && !catalog_entries && !check && !verdict;
     }
   };
   struct Peer {
@@ -179,6 +185,7 @@ class Peers {
     Time taken_echo;
     bool compared = false;  ///< all that this boot remembers of our store is here
     wire::FoundingState founding = wire::FoundingState::kFounded;
+    uint32_t supported_level = kFirstFeatureLevel;
     bool answer_now = false;
     Time last_sent{-1'000'000'000};
     std::vector<Outbox> control_boxes, bulk_boxes, forward_boxes;

@@ -385,6 +385,7 @@ void Replicas::tick() {
   host_.tick();
   has_ticked_ = true;
   expire_offers();
+  read_confirmer_.tick();
 }
 
 void Replicas::step_down(Uid uid) {
@@ -470,6 +471,9 @@ std::vector<ReplicaEvent> Replicas::settle(Time now) {
   for (const ReplicaEvent& event : events_) {
     if (Replica* replica = find(event.uid)) note_change(*replica);
   }
+  read_confirmer_.send();
+  for (const auto& [uid, read] : read_confirmer_.take_ready())
+    events_.push_back({ReplicaEvent::Kind::kReadReady, uid, read});
   return std::exchange(events_, {});
 }
 

@@ -19,6 +19,7 @@
 #include "broker/common/config.h"
 #include "broker/common/token_bucket.h"
 #include "broker/replication/peers.h"
+#include "broker/replication/read_confirmer.h"
 #include "broker/replication/restore_pace.h"
 #include "broker/replication/trim_gate.h"
 #include "raft/host.h"
@@ -201,6 +202,7 @@ class Replicas {
   /// As raft::Group::recover_start(). Requires Store::may_trim().
   bool recover_start(Replica& replica, const store::LogStart& start);
   void read_index(Replica& replica, uint64_t token);
+  ReadConfirmer& read_confirmer() { return read_confirmer_; }
   /// As raft::Group::go_on_with().
   void go_on_with(Uid uid, const std::vector<wire::CatalogReplica>& left,
                   std::string marker_body = {});
@@ -383,6 +385,7 @@ class Replicas {
   Throttle throttle_;
   std::function<void(Replica&)> before_transfer_;
   TrimGate trim_gate_{*this, now_};
+  ReadConfirmer read_confirmer_{*this, peers_};
   TokenBucket throttled_bytes_;
   Time throttled_until_;                  ///< while a throttle holds sends back: when to look again
   std::vector<PendingSend> paced_sends_;  ///< wait for pace_

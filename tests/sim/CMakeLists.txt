@@ -115,6 +115,7 @@ strandlog_test(sim_test
     restoration_test.cc
     short_handed_test.cc
     commit_lists_test.cc
+    leader_checks_test.cc
     packed_requests_test.cc
     short_tails_test.cc
     slow_link_test.cc

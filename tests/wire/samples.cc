@@ -517,6 +517,8 @@ std::vector<PeerMessage> sample_peer_messages() {
   full.survivors = {{{uuid<TopicId>(1), 2}, 3, {4}, {5}, {6}}};
   full.commits = CommitList{7, 6, {{Uid{8}, Term{9}, Index{10}}}};
   full.commits_seen = 11;
+  full.check = LeaderCheck{12, {{Uid{1}, Uid{2}, Term{kBig}}}};
+  full.verdict = LeaderVerdict{BootId{3}, 13, {0, 7}};
   full.links = LinkReport{{BrokerId{1}, BrokerId{3}}, true};
   full.response = "response";
   full.to_store = uuid<StoreId>(7);
