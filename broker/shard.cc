@@ -426,7 +426,9 @@ bool Shard::has_ended_all() const {
         const Replica& replica = entry.second;
         if (!replica.leads()) return false;
         for (const auto& member : replica.group->membership().voters) {
-          if (member.broker != self_.address.broker && replicas_.alive(member.broker)) return true;
+          if (member.broker != self_.address.broker && replicas_.alive(member.broker) &&
+              !health_.links().is_stopping(member.broker))
+            return true;
         }
         return false;  // nobody to hand it to
       });

@@ -5,6 +5,7 @@
 #include "base/mark.h"
 #include "base/mutant.h"
 #include "raft/group_impl.h"
+#include "raft/quorum.h"
 
 namespace strandlog::raft {
 
@@ -31,6 +32,7 @@ void Group::Impl::restart_timer() {
 // Those who followed one leader hear of its end at once. Each waits for its turn, so that they do
 // not vote for themselves all together; who is first differs by group and term.
 void Group::Impl::hurry_timer() {
+  head_start_ticks_ = 0;
   uint64_t others = 0, turn = 0;
   for (const Member& member : membership().all()) {
     if (member.uid == leader() || !membership().is_voter(member.uid)) continue;
@@ -48,6 +50,21 @@ void Group::Impl::campaign_first() {
   campaign(false);
 }
 
+// Placement spreads the first voters evenly. If they lead again after a restart of all brokers, the
+// balancer has nothing to undo.
+bool Group::Impl::tick_head_start(const Liveness& liveness) {
+  constexpr uint32_t kRepeatTicks = 4;  // the others may not be active yet
+  if (head_start_ticks_ == 0 || membership().voters.size() < 2) return false;
+  const auto is_up = [&](Uid uid) {
+    return uid == self() || liveness.alive(membership().find(uid)->broker);
+  };
+  const Uid first = membership().voters.front().uid;
+  if (!is_up(first) || !has_quorum(membership(), is_up)) return false;
+  const bool is_due = (config_.election_ticks - head_start_ticks_--) % kRepeatTicks == 0;
+  if (first == self() && is_due) campaign(false);
+  return true;
+}
+
 // An election that has begun needs a write on both sides, each of which may wait for an earlier
 // one.
 void Group::Impl::tick_election(const Liveness& liveness) {
@@ -56,6 +73,7 @@ void Group::Impl::tick_election(const Liveness& liveness) {
     --eager_ticks_;
     return campaign(false);
   }
+  if (tick_head_start(liveness)) return;
   ++timer_ticks_;
   // Nobody else could be heard from; but a campaign whose vote is being written goes on.
   const bool at_once = is_sole_voter() && std::holds_alternative<Follower>(role_);
@@ -261,6 +279,7 @@ void Group::Impl::become_follower(Term new_term, Uid leader) {
     restart_timer();
   }
   if (new_term > term()) set_hard({new_term, Uid{}});
+  if (leader != Uid{}) head_start_ticks_ = 0;
   role_ = Follower{.leader = leader};
 }
 

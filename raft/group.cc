@@ -32,6 +32,7 @@ Group::Impl::Impl(GroupConfig config, Restored restored, uint64_t seed)
   CHECK(log_.last_term() <= hard_.term);
   if (commit_ < log_.last()) mark<"raft 28: what is committed is learned again after a start">();
   if (hard_.vote.value != 0) mark<"raft 29: a vote is remembered after a start">();
+  if (hard_.term != Term{}) head_start_ticks_ = config_.election_ticks;
   restart_timer();
 }
 
@@ -113,6 +114,7 @@ void Group::Impl::set_hard(HardState hard) {
     const Following before = std::exchange(following_, {});
     if (is_mutant(Mutant::kReadRoundReused)) following_.read_round = before.read_round;
     ++vain_terms_;
+    head_start_ticks_ = 0;
   }
   hard_ = hard;
   out_.hard_state = hard;

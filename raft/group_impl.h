@@ -150,6 +150,8 @@ class Group::Impl {
   /// Evidence that the leader is gone: campaign soon.
   void hurry_timer();
   uint64_t random();
+  /// True while the election timer stands still.
+  bool tick_head_start(const Liveness& liveness);
   void tick_election(const Liveness& liveness);
   void tick_candidate(Candidate& candidate, const Liveness& liveness);
   void campaign(bool transfer);
@@ -250,6 +252,7 @@ class Group::Impl {
   uint32_t timer_ticks_ = 0;  ///< election timer; stands still in a leader
   uint32_t timeout_ticks_ = 0;
   uint32_t eager_ticks_ = 0;  ///< left of campaign_first()
+  uint32_t head_start_ticks_ = 0;  ///< left for the first voter after a restart
   Index taken_commit_;
   uint64_t in_sync_version_ = 0;
   Output out_;

@@ -12,7 +12,8 @@ constexpr int64_t kHearOthersMs = 1000;
 void LeadershipPolicy::hand_over() {
   replicas_.hand_over([this](const raft::Member& heir) {
     bool is_here = heir.broker == self_.address.broker;
-    return !is_here && is_well(heir) && (broker_state_.is_stopping || is_active(heir.broker));
+    return !is_here && is_well(heir) && !health_.links().is_stopping(heir.broker) &&
+           (broker_state_.is_stopping || is_active(heir.broker));
   });
 }
 

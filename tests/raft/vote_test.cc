@@ -69,19 +69,51 @@ TEST(GroupVote, IsNotAskedForBeforeALogThatDamageCutGoesAsFarAgain) {
 
 TEST(GroupVote, RestartsTheElectionTimerOnlyWhenGranted) {  // case 7
   for (const bool granted : {false, true}) {
-    GroupTester waiting({.log = {1, 1}});
+    const Given second_voter{.voters = {2, 1, 3}, .log = {1, 1}};
+    GroupTester waiting(second_voter);
     int until_campaign = 0;
     while (waiting.group.role() == Role::kFollower) {
       waiting.tick();
       ++until_campaign;
     }
-    GroupTester group({.log = {1, 1}});
+    GroupTester group(second_voter);
     group.tick(until_campaign - 1);
     group.receive(2, 5, vote_request(granted ? 2 : 1, 1));
     group.persist();
     group.tick();
     EXPECT_EQ(group.group.role(), granted ? Role::kFollower : Role::kPreCandidate);
   }
+}
+
+int ticks_until_campaign(GroupTester& group) {
+  int ticks = 0;
+  for (; group.group.role() == Role::kFollower; ++ticks) group.tick();
+  return ticks;
+}
+
+TEST(GroupRestart, TheFirstVoterCampaignsOnceAQuorumIsReachable) {
+  GroupTester first({.log = {1}});
+  first.liveness.dead = {2, 3};
+  EXPECT_THAT(first.tick(5), IsEmpty());
+
+  first.liveness.dead = {2};
+
+  EXPECT_EQ(ticks_until_campaign(first), 1);
+}
+
+TEST(GroupRestart, AnotherVoterWaitsOneTimeoutLongerForAReachableFirstVoter) {
+  GroupTester waiting({.self = 2, .log = {1}}), alone({.self = 2, .log = {1}});
+  alone.liveness.dead = {1};
+
+  EXPECT_EQ(ticks_until_campaign(waiting), ticks_until_campaign(alone) + 10);
+}
+
+TEST(GroupRestart, NobodyWaitsForAFirstVoterWithAnOlderLog) {
+  GroupTester second({.self = 2, .log = {1, 1}});
+
+  second.receive(1, 2, VoteRequest{.pre = true, .last = Index{1}, .last_term = Term{1}});
+
+  EXPECT_LE(ticks_until_campaign(second), 3);
 }
 
 TEST(GroupVote, OwnVoteCountsOnlyWhenDurable) {  // case 7
