@@ -173,8 +173,11 @@ void follow_chain(RoundMap rounds, JournalScan& scan) {
 }  // namespace
 
 Result<ByteView> PageReader::page(uint64_t position) {
+  // After a long group commit, a window would hardly reach the head of the next but one.
+  const bool has_jumped = position >= std::exchange(last_position_, position) + kWindowBytes / 2;
   if (position < begin_ || position + kPageBytes > end_) {
-    uint64_t want = std::min(kWindowBytes, page_up(file_bytes_ - position));
+    uint64_t want =
+        std::min(has_jumped ? kPageBytes : kWindowBytes, page_up(file_bytes_ - position));
     MutableByteView into = window_.view().first(want);
     ASSIGN(uint64_t got, read_around_damage(disk_, file_, position, into));
     begin_ = position;

@@ -77,6 +77,7 @@ class PageReader {
   uint64_t file_bytes_;
   Pages window_;
   uint64_t begin_ = 0, end_ = 0;
+  uint64_t last_position_ = 0;
 };
 
 /// Reads a whole round, or what the file has of it, into `memory`, which grows as needed. Blocks.
