@@ -32,6 +32,7 @@ class Checkpoint {
   void exclude(ReplicaLog& log) const { log.checkpoint = number_; }
   /// advance() has work that waits for nothing.
   bool is_scanning() const { return next_.has_value(); }
+  bool has_entries_to_file() const { return phase_ == Phase::kFiling && !to_file_.empty(); }
   /// The number of segments that the last checkpoint flushed, and the size of its image.
   size_t flushed_segments() const { return flushed_segments_; }
   uint64_t image_bytes() const { return image_bytes_; }

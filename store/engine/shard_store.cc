@@ -387,6 +387,11 @@ uint64_t ShardStore::space_needed(uint64_t reserve, uint64_t bytes) const {
   return reserve + unsegmented_bytes() + padding + journal_growth(bytes) + bytes;
 }
 
+uint64_t ShardStore::journal_room() const {
+  const uint64_t files = journal_.free_files();
+  return files > kKeptFiles ? (files - kKeptFiles) * journal_.capacity_of_file() : 0;
+}
+
 Result<void> ShardStore::room_above(uint64_t reserve, uint64_t bytes) const {
   if (available_bytes() < space_needed(reserve, bytes)) {
     mark<"store: an append is refused for want of space">();
@@ -402,8 +407,7 @@ Result<void> ShardStore::room_above(uint64_t reserve, uint64_t bytes) const {
                                   " bytes in memory are waiting to be written to segments, which "
                                   "is the limit; retry"};
   }
-  uint64_t files = journal_.free_files();
-  uint64_t usable = files > kKeptFiles ? (files - kKeptFiles) * journal_.capacity_of_file() : 0;
+  const uint64_t usable = journal_room();
   // What is longer than all of them together would wait for ever: alone it makes one file grow.
   bool alone = pending_bytes() == 0 && usable > 0;
   if (!alone && pending_bytes() + bytes > usable) {

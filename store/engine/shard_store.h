@@ -8,6 +8,7 @@
 
 #include "store/disk/counting_disk.h"
 #include "store/engine/checkpoint.h"
+#include "store/engine/checkpoint_pace.h"
 #include "store/engine/direct_writes.h"
 #include "store/engine/file_reaper.h"
 #include "store/engine/progress_recorder.h"
@@ -239,6 +240,8 @@ class ShardStore final : public Store {
   void fail(Error error);
   void measure_free_space();
   uint64_t journal_growth(uint64_t bytes) const;
+  /// What appends may still take of the journal, until a checkpoint frees files.
+  uint64_t journal_room() const;
   uint64_t space_needed(uint64_t reserve, uint64_t bytes) const;
   Result<void> room_above(uint64_t reserve, uint64_t bytes) const;
   uint64_t available_bytes() const;
@@ -275,6 +278,7 @@ class ShardStore final : public Store {
   std::map<SegmentKey, SegmentReads::Scanned> unsaved_, unsaved_until_checkpoint_;
   Uid indexed_until_;  ///< wind_down() has dealt with the logs up to this one
   Checkpoint checkpoint_{options_, disk_};
+  CheckpointPace checkpoint_pace_;
   std::set<Uid> ready_;                       ///< have a piece's worth of entries to file
   std::optional<std::vector<Uid>> evicting_;  ///< users of the oldest chunk that may still need it
   std::map<Uid, Settled> settled_;

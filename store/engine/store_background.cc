@@ -111,6 +111,8 @@ void ShardStore::background() {
   if (filer_.must_retry() && polls_ % kRetryPolls == 0) filer_.retry();
   // The checkpoint comes first: what waits for it must not go past the end that it froze.
   if (durable_ >= checkpoint_.shows()) check(checkpoint_.advance(table_, filer_));
+  // The cache must not wait for the end of a load's first checkpoint, which creates its files.
+  if (checkpoint_.has_entries_to_file()) busy_logs_ = std::max(busy_logs_, checkpoint_.busy_logs());
   file_settled();
   evict();
   file_ready();
@@ -220,7 +222,7 @@ bool ShardStore::wants_checkpoint() const {
   const uint64_t worth =
       std::max({kUsualInterval, checkpoint_.flushed_segments() * kBytesWorthAFlush,
                 checkpoint_.image_bytes() * 4, cache_growth()});
-  const uint64_t parts = cache_growth() > kUsualInterval ? 3 : worth > kUsualInterval ? 5 : 8;
+  const uint64_t parts = cache_growth() > kUsualInterval ? 4 : worth > kUsualInterval ? 5 : 8;
   const uint64_t share = options_.journal_max_bytes / parts;
   const uint64_t enough = std::min({worth, share, kMostToRedo});
   const bool is_long = bytes_since_checkpoint_ >= std::max(options_.journal_file_bytes, enough) ||
@@ -301,6 +303,9 @@ void ShardStore::begin_checkpoint() {
   for (auto& [uid, settled] : settled_) settled.is_awaited = true;
   const TailPlan tails =
       has_current_formats_ ? TailPlan(table_, options_, journal_.capacity_of_file()) : TailPlan();
+  // With more, the next checkpoint would have more to write and less room.
+  const uint64_t room = std::min(journal_room(), options_.journal_max_bytes / 3);
+  checkpoint_pace_ = {room, unsegmented_bytes(), filer_.filed_bytes()};
   checkpoint_.begin(last_round(), tails, table_, filer_);
 }
 

@@ -24,10 +24,14 @@ bool ShardStore::full() const {
 // when all of its entries are written, so at the cache's limit appends would stop for long. This
 // limit moves with every write. Chunks that are partly written take as much memory again.
 bool ShardStore::outruns_segments() const {
+  if (disk_.lanes()[static_cast<size_t>(DiskOp::Lane::kBackground)].open == 0 ||
+      filer_.unwritten_bytes() == 0)
+    return false;
+  if (checkpoint_.has_entries_to_file() &&
+      checkpoint_pace_.is_outrun(bytes_since_checkpoint_ + pending_bytes(), filer_.filed_bytes()))
+    return true;
   const uint64_t limit = most_cached() / 16 * 7;
-  return disk_.lanes()[static_cast<size_t>(DiskOp::Lane::kBackground)].open > 0 &&
-         filer_.unwritten_bytes() > 0 && unsegmented_bytes() > limit &&
-         unsegmented_bytes() - settled_bytes() > limit;
+  return unsegmented_bytes() > limit && unsegmented_bytes() - settled_bytes() > limit;
 }
 
 bool ShardStore::dirty() const {

@@ -1,6 +1,7 @@
 // The work of a poll and the memory of a store have limits, however many replicas it has.
 #include <gtest/gtest.h>
 
+#include "store/journal/journal_scan.h"
 #include "tests/store/store_model.h"
 
 namespace strandlog::store {
@@ -103,6 +104,48 @@ TEST_F(ManyReplicas, GetBusyWhileSegmentWritesLagBehindTheCache) {
   for (int i = 0; i < 100; ++i) tested_->poll();
   EXPECT_TRUE(store().room_for(0).ok());
   EXPECT_LE(store().figures().tail_cache_bytes, options.tail_cache_bytes);
+}
+
+// The segment writes are slower than the journal. A pause is counted in their completions.
+TEST_F(ManyReplicas, KeepTakingAppendsWhileASlowCheckpointRuns) {
+  StoreOptions options = small_journal();
+  options.journal_max_bytes = 32u << 20;
+  options.direct_bytes = UINT32_MAX;
+  open(options);
+  disk_.hold(DiskOp::Lane::kBackground);
+
+  uint64_t uid = 0, pause = 0, longest_pause = 0;
+  while (store().figures().checkpoints < 4) {
+    const bool has_room = !store().full() && store().room_for(0).ok();
+    pause = has_room ? 0 : pause + 1;
+    longest_pause = std::max(longest_pause, pause);
+    ASSERT_LT(pause, 10'000u);
+    for (int i = 0; has_room && i < 8; ++i) tested_->append(1 + uid++ % kReplicas, Term{1}, 16'000);
+    if (has_room) commit();
+    if (store().disk_lanes()[static_cast<size_t>(DiskOp::Lane::kBackground)].open > 0)
+      disk_.finish_one(DiskOp::Lane::kBackground);
+    tested_->poll();
+  }
+
+  EXPECT_LT(longest_pause, kReplicas / 4);
+}
+
+TEST_F(ManyReplicas, AScanOfTheJournalReadsOnlyTheHeadsOfLongGroupCommits) {
+  StoreOptions options;
+  options.direct_bytes = UINT32_MAX;
+  open(options);
+  constexpr uint64_t kRounds = 40, kRoundBytes = 300'000;
+  for (uint64_t uid = 1; uid <= kRounds; ++uid) {
+    tested_->append(uid, Term{1}, kRoundBytes);
+    commit();
+  }
+  const uint64_t unused = options.journal_file_bytes - kRounds * kRoundBytes;
+  FakeDisk disk = disk_;
+  const uint64_t before = disk.figures().bytes_read;
+
+  ASSERT_TRUE(scan_journal(disk, test_store_id()).ok());
+
+  EXPECT_LT(disk.figures().bytes_read - before, unused + (1u << 20));
 }
 
 }  // namespace
