@@ -1,7 +1,10 @@
-// Commits transactions of 100 records of 1 KiB, and prints how many per second.
+// Commits transactions of 100 records of 1 KiB. Prints how many per second and the p99 of their duration in
+// milliseconds, both after the warm-up, and then how many in all.
 // Arguments: SERVERS TOPIC PRODUCERS WARM_UP_SECONDS SECONDS
 import java.util.Map;
+import java.util.Queue;
 import java.util.Random;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -9,6 +12,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 public class Transactions {
   static final AtomicLong commits = new AtomicLong();
+  static final Queue<Long> durations = new ConcurrentLinkedQueue<>();
 
   static void produce(String servers, String topic, String id) {
     Map<String, Object> settings =
@@ -20,9 +24,11 @@ public class Transactions {
     new Random().nextBytes(value);
     producer.initTransactions();
     while (true) {
+      long began = System.nanoTime();
       producer.beginTransaction();
       for (int i = 0; i < 100; i++) producer.send(new ProducerRecord<>(topic, i % partitions, null, value));
       producer.commitTransaction();
+      durations.add(System.nanoTime() - began);
       commits.incrementAndGet();
     }
   }
@@ -38,9 +44,12 @@ public class Transactions {
       new Thread(() -> produce(args[0], args[1], id)).start();
     }
     Thread.sleep(1000L * Integer.parseInt(args[3]));
+    durations.clear();
     long before = commits.get(), began = System.nanoTime();
     Thread.sleep(1000L * Integer.parseInt(args[4]));
-    System.out.println((commits.get() - before) * 1e9 / (System.nanoTime() - began));
+    double rate = (commits.get() - before) * 1e9 / (System.nanoTime() - began);
+    long[] sorted = durations.stream().mapToLong(one -> one).sorted().toArray();
+    System.out.println(rate + " " + sorted[sorted.length * 99 / 100] / 1e6 + " " + commits.get());
     Runtime.getRuntime().halt(0);
   }
 }

@@ -1,13 +1,10 @@
-"""A named replay into a topic beside `kcat -C | kcat -P`, in turns; and its memory and its width."""
+"""The memory of a named replay into a topic, and its time with many partitions."""
 
 import argparse
 import json
 import os
 import pathlib
 import random
-import shlex
-import statistics
-import subprocess
 import sys
 import tempfile
 import time
@@ -31,7 +28,7 @@ def write_lines(path, size, count):
 
 
 def fill(k, path, times=1):
-    k.on_cluster("topic", "create", "source", "ours", "theirs", "-p", "6")
+    k.on_cluster("topic", "create", "source", "ours", "-p", "6")
     for _ in range(times):
         with open(path) as lines:
             k.on_cluster("produce", "source", "-K", "|", stdin=lines)
@@ -48,29 +45,7 @@ def replay(k, target="ours"):
     return time.monotonic() - began, usage.ru_maxrss / 1024
 
 
-def pipe(k):
-    kcat = f"kcat -b {shlex.quote(k.kafka_servers)} -K '|'"
-    ahead = "-X queued.min.messages=2000000 -X queued.max.messages.kbytes=1000000"
-    read = f"{kcat} -C -t source -e -q -X fetch.wait.max.ms=10 {ahead}"
-    began = time.monotonic()
-    line = f"{read} | {kcat} -P -t theirs -z lz4 -X acks=all"
-    subprocess.run(["bash", "-o", "pipefail", "-c", line], check=True)
-    return time.monotonic() - began
-
-
-def speed(path, turns):
-    for size, count in ((200, 1_500_000), (10_000, 50_000)):
-        write_lines(path, size, count)
-        runs = []
-        for _ in range(turns):
-            with c.Cluster() as k:
-                fill(k, path)
-                runs.append((replay(k)[0], pipe(k)))
-        ours, theirs = map(statistics.median, zip(*runs, strict=True))
-        print(f"{size} bytes: {count / ours:.0f} per s, kcat {count / theirs:.0f}, ratio {theirs / ours:.2f}")
-
-
-def memory(path, _):
+def memory(path):
     write_lines(path, 10_000, 10_000)
     for gigabytes in (1, 10):
         with c.Cluster(1) as k:
@@ -78,7 +53,7 @@ def memory(path, _):
             print(f"{gigabytes} GB: %.1f s, %.0f MB of memory" % replay(k))
 
 
-def width(path, _):
+def width(path):
     write_lines(path, 200, 300_000)
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "source", "ours", "-p", "10000", "--timeout", "10m")
@@ -91,10 +66,9 @@ def width(path, _):
 
 
 if __name__ == "__main__":
-    PARTS = {"speed": speed, "memory": memory, "width": width}
+    PARTS = {"memory": memory, "width": width}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--replay", dest="part", required=True, choices=PARTS)
-    parser.add_argument("--turns", type=int, default=3)
     arguments = parser.parse_args()
     with tempfile.NamedTemporaryFile(dir="/var/tmp") as scratch:
-        PARTS[arguments.part](scratch.name, arguments.turns)
+        PARTS[arguments.part](scratch.name)
