@@ -101,25 +101,34 @@ TEST(LeaderChecks, AreNotSentToOlderBrokers) {
 // The former leader still has a session with a follower, and hears nothing from its successor.
 TEST(LeaderChecks, AFormerLeaderConfirmsNothing) {
   Ends ends;
+  size_t refused = 0;
   Story story;
   const size_t former = prepare_idle_leader(story);
   SimBroker& paused = story.cluster.broker(former);
-  const auto [first, second] = story.followers(0);
+  const auto [successor, follower] = story.followers(0);
   Network& network = story.cluster.network();
-  network.cut(story.cluster.broker(first).host(), paused.host());
-  network.cut(story.cluster.broker(second).host(), paused.host());
+  network.weather().deaf_address = story.cluster.broker(follower).config().listen_peer;
+  story.send(0, 1);  // the follower lacks it, and cannot win
   paused.pause();
-  story.wait_ms(3000);
+  story.wait_ms(20);
+  network.weather().deaf_address.clear();
+  network.cut(story.cluster.broker(successor).host(), paused.host());
+  story.wait_ms(2500);
   story.send(0, 1);
-  const size_t successor = story.leader(0);
-  const std::string& follower = story.cluster.broker(first + second - successor).host();
+  ASSERT_EQ(story.leader(0), successor);
 
-  network.heal(follower, paused.host());
+  network.set_tap([&story, &refused](const Sighting& sighting) {
+    story.cluster.watch().saw(sighting);
+    if (sighting.kind != ListenerKind::kPeer) return;
+    const auto verdict = wire::decode_peer_message(sighting.message.control).value().verdict;
+    if (verdict) refused += verdict->refused.size();
+  });
   ask_for_ends(story, former, ends);
   story.wait_ms(200);
   paused.resume();
   story.wait_ms(5000);
 
+  story.expect(refused == 2, "I10: a follower has confirmed a former leader");
   story.expect(ends.size() == 2 && !ends[0], "I10: a former leader has confirmed an old end");
   EXPECT_EQ(story.end(), std::vector<std::string>());
 }

@@ -30,6 +30,7 @@ TEST(PackedRequests, FollowAResponseOnTheSameConnection) {
   for (int restarts = 0; restarts < 2; ++restarts) {
     for (int i = 0; i < 5; ++i) send_to_both();
     for (size_t broker = 1; broker <= 3; ++broker) story.kill(broker);
+    story.wait_ms(100);  // the client learns of it
     for (size_t broker = 1; broker <= 3; ++broker) story.start(broker);
   }
   send_to_both();

@@ -108,7 +108,8 @@ TEST_F(ManyReplicas, GetBusyWhileSegmentWritesLagBehindTheCache) {
 
 // The segment writes are slower than the journal. A pause is counted in their completions.
 TEST_F(ManyReplicas, KeepTakingAppendsWhileASlowCheckpointRuns) {
-  StoreOptions options = small_journal();
+  StoreOptions options;
+  options.journal_file_bytes = 1u << 20;
   options.journal_max_bytes = 32u << 20;
   options.direct_bytes = UINT32_MAX;
   open(options);
@@ -116,10 +117,10 @@ TEST_F(ManyReplicas, KeepTakingAppendsWhileASlowCheckpointRuns) {
 
   uint64_t uid = 0, pause = 0, longest_pause = 0;
   while (store().figures().checkpoints < 4) {
-    const bool has_room = !store().full() && store().room_for(0).ok();
+    const bool has_room = !store().full() && store().room_for(128'000).ok();
     pause = has_room ? 0 : pause + 1;
     longest_pause = std::max(longest_pause, pause);
-    ASSERT_LT(pause, 10'000u);
+    ASSERT_LT(pause + uid, 10'000u);
     for (int i = 0; has_room && i < 8; ++i) tested_->append(1 + uid++ % kReplicas, Term{1}, 16'000);
     if (has_room) commit();
     if (store().disk_lanes()[static_cast<size_t>(DiskOp::Lane::kBackground)].open > 0)
@@ -139,13 +140,14 @@ TEST_F(ManyReplicas, AScanOfTheJournalReadsOnlyTheHeadsOfLongGroupCommits) {
     tested_->append(uid, Term{1}, kRoundBytes);
     commit();
   }
-  const uint64_t unused = options.journal_file_bytes - kRounds * kRoundBytes;
   FakeDisk disk = disk_;
   const uint64_t before = disk.figures().bytes_read;
 
-  ASSERT_TRUE(scan_journal(disk, test_store_id()).ok());
+  const JournalScan scan = scan_journal(disk, test_store_id()).value();
 
-  EXPECT_LT(disk.figures().bytes_read - before, unused + (1u << 20));
+  uint64_t all = 0;
+  for (const ScannedFile& file : scan.files) all += file.bytes;
+  EXPECT_LT(disk.figures().bytes_read - before, all - kRounds * kRoundBytes + (1u << 20));
 }
 
 }  // namespace
