@@ -304,7 +304,7 @@ void ShardStore::begin_checkpoint() {
   const TailPlan tails =
       has_current_formats_ ? TailPlan(table_, options_, journal_.capacity_of_file()) : TailPlan();
   // With more, the next checkpoint would have more to write and less room.
-  const uint64_t room = std::min(journal_room(), options_.journal_max_bytes / 3);
+  const uint64_t room = std::min(journal_room(), options_.journal_max_bytes / 4);
   checkpoint_pace_ = {room, unsegmented_bytes(), filer_.filed_bytes()};
   checkpoint_.begin(last_round(), tails, table_, filer_);
 }
