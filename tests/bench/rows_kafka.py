@@ -76,9 +76,9 @@ def kafka_rows(seconds, warm_seconds):
             ours, theirs = partial(on_strandlog, partitions, run), partial(on_kafka, kafka, partitions, run)
             return Row(feature, "Kafka", size, unit, ours, "Kafka", theirs)
 
-        for name, load in everyday.LOADS.items():
-            if load.is_headline:
-                yield row("produce and consume", name, "records", load.partitions, stream, driver, load.traffic)
+        for name, (partitions, traffic, is_headline) in everyday.LOADS.items():
+            if is_headline:
+                yield row("produce and consume", name, "records", partitions, stream, driver, traffic)
         bulk = workload.Traffic(0, peer_systems.RECORD_BYTES, is_bulk=True)
         yield row("produce and consume", "128 KiB batches", "records", 6, stream, driver, bulk)
         for producers, size in ((1, "1 producer"), (8, "8 producers")):
