@@ -33,6 +33,8 @@ struct KafkaCall {
   bool is_pipelined;  ///< earlier requests of the connection were in progress when it started
   /// Of the connection. An adapter sets it to make the client choose a broker again.
   bool& closes_after_response;
+  /// Of the connection. An adapter sets it to close that without a response.
+  std::optional<Error>& refusal;
   KafkaFetchSession& fetch_session;  ///< of the connection
 };
 

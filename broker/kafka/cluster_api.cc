@@ -206,6 +206,24 @@ Task<wire::MetadataAnswer> describe_coordinators(Backend& backend,
   }
 }
 
+// After a start, the catalog may lack topics. Kafka's responses cannot say that a list is
+// incomplete, so the client has to ask another broker.
+Task<bool> require_all_topics(const KafkaCall& call) {
+  constexpr int64_t kCatchUpMs = 3000;
+  const Time deadline = call.backend.now().plus_ms(kCatchUpMs);
+  const wire::MetadataRequest empty_page{
+      .topics = {}, .all = true, .complete = true, .page_partitions = 1, .after = "~"};
+  for (;;) {
+    auto asking = call.broker.call<wire::MetadataAnswer>(empty_page, deadline);
+    const auto outcome = co_await asking;
+    if (!outcome.error) co_return true;
+    const bool may_retry = co_await call.backend.pause(deadline);
+    if (may_retry) continue;
+    call.refusal = Error{outcome.error->code, outcome.error->text};
+    co_return false;
+  }
+}
+
 /// Kafka's names of the topics from the cursor on, and of one more than `limit` partitions need.
 std::set<std::string> page_of_topics(const Backend& backend,
                                      const kafka::DescribeTopicPartitionsRequest& request,
@@ -277,6 +295,8 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
   std::optional<std::set<std::string>> names;
   if (request.topics && (!request.topics->empty() || call.client.version > 0)) {
     names = names_in(backend.catalog(), *request.topics, response);
+  } else if (const bool knows_all = co_await require_all_topics(call); !knows_all) {
+    co_return response;
   }
   wire::MetadataAnswer metadata = co_await describe_topics(backend, names);
   if (request.allow_auto_creation && backend.config().kafka.auto_creates_topics) {
@@ -312,6 +332,10 @@ Task<kafka::MetadataResponse> serve(const KafkaCall& call, kafka::MetadataReques
 Task<kafka::DescribeTopicPartitionsResponse> serve(const KafkaCall& call,
                                                    kafka::DescribeTopicPartitionsRequest request) {
   constexpr int32_t kMaxPartitionsPerPage = 2000;
+  if (request.topics.empty()) {
+    const bool knows_all = co_await require_all_topics(call);
+    if (!knows_all) co_return kafka::DescribeTopicPartitionsResponse{};
+  }
   auto left = static_cast<size_t>(std::clamp(request.partition_limit, 1, kMaxPartitionsPerPage));
   std::set<std::string> names;
   for (const std::string& name : page_of_topics(call.backend, request, left))

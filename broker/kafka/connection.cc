@@ -76,6 +76,7 @@ KafkaCall KafkaConnection::call_for(const kafka::RequestHeader& header, Allowanc
           is_held_back_,
           !in_flight_.empty(),
           closes_after_response_,
+          refusal_,
           session_};
 }
 
@@ -277,6 +278,7 @@ Result<void> KafkaConnection::check_login() {
 }
 
 Result<void> KafkaConnection::flush() {
+  if (refusal_) return *refusal_;
   // A failed login gets its response. A revoked credential gets only those of its writes.
   if (!login_.has_failed()) TRY(check_login());
   for (; !in_flight_.empty() && in_flight_.front().response.is_done(); in_flight_.pop_front()) {

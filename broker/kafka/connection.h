@@ -123,6 +123,7 @@ class KafkaConnection {
       backend_.config().kafka.max_in_flight_bytes / kBudgetPerSessionPartition};
   bool is_held_back_ = false;
   bool closes_after_response_ = false;
+  std::optional<Error> refusal_;
   std::optional<kafka::RawRequest> next_;  ///< read, and waiting for its turn
   std::optional<Time> next_starts_at_;     ///< while it waits for the quota
   std::list<InFlight> in_flight_;

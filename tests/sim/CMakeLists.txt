@@ -118,6 +118,7 @@ strandlog_test(sim_test
     leader_checks_test.cc
     packed_requests_test.cc
     restart_leaders_test.cc
+    topic_lists_test.cc
     short_tails_test.cc
     slow_link_test.cc
     sim_test.cc
