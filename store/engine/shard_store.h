@@ -302,6 +302,7 @@ class ShardStore final : public Store {
   RoundNumber boot_round_;
   RoundNumber durable_;
   uint64_t idle_polls_ = 0;
+  bool ends_with_image_ = false;
   bool sealed_ = true;  ///< nothing but seals since the last round worth protecting
   bool failed_ = false;
   struct Erasure {

@@ -197,6 +197,7 @@ void ShardStore::finish_round(const DiskDone& done) {
   durable_ = flight.number;
   journal_.on_durable();
   sealed_ = flight.seal;
+  ends_with_image_ = flight.image_shows.has_value();
   idle_polls_ = 0;
   for (const RoundDurable::Touched& t : flight.touched) {
     ReplicaLog& log = *table_.find(t.uid);
@@ -240,7 +241,8 @@ void ShardStore::seal_when_idle() {
 void ShardStore::seal() {
   if (failed_) return;  // submit() has left what was gathered
   CHECK(draft_.empty() && !writing());
-  if (sealed_) return;
+  // A checkpoint with one corrupt tail would be discarded as a torn write.
+  if (sealed_ && !ends_with_image_) return;
   RoundContent content;
   content.items.push_back({.kind = ItemKind::kSeal});
   send(std::move(content), true);

@@ -179,6 +179,27 @@ TEST(CleanStop, LeavesNothingToReplayAndNothingToScan) {
   EXPECT_TRUE(model_of(modelled.store()) == modelled.model);
 }
 
+TEST(CleanStop, SealsACheckpointThatEndsTheJournal) {
+  FakeDisk disk;
+  ModelledStore modelled(disk, small_journal());
+  ASSERT_TRUE(modelled.open(3).ok());
+  modelled.make(1);
+  modelled.submit();
+  Store& store = modelled.store();
+  ASSERT_TRUE(modelled.settle());
+  store.renew_journal();
+  for (int polls = 0; polls < 1000; ++polls) modelled.poll();
+  ASSERT_GT(store.figures().checkpoints, 0U);
+  const uint64_t rounds = store.figures().rounds;
+
+  for (int attempts = 0; attempts < 2; ++attempts) {
+    store.seal();
+    ASSERT_TRUE(modelled.settle());
+  }
+
+  EXPECT_EQ(store.figures().rounds, rounds + 1);
+}
+
 TEST(IndexCache, DropsWhatWasUnusedForLongest) {
   const auto key = [](uint64_t uid) { return SegmentKey(Uid{uid}, {}); };
   IndexCache cache(600);  // two empty indexes
