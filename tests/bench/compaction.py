@@ -2,7 +2,6 @@
 
 import argparse
 import json
-import os
 import pathlib
 import shutil
 import statistics
@@ -14,21 +13,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
 import cluster as c
 import processes
 from daemons import Daemons
+from sample_data import KEY_BYTES, load
 
 BROKERS = (1, 2, 3)
-KEY_BYTES = 9
-
-
-def load(k, keys, records, value_bytes):
-    """The keys come in a scattered order, so that every batch has superseded records."""
-    words = ("-s", k.servers, "produce", "t", "-K", ":", "-z", "none", "-q")
-    producer = k.launch(*words, stdin=subprocess.PIPE)
-    value = os.urandom(value_bytes // 2).hex().encode()
-    for first in range(0, records, 10_000):
-        numbers = (n if n < keys else n * n // 7 % keys for n in range(first, first + 10_000))
-        producer.stdin.write(b"".join(b"%09d:%s\n" % (n * 7919 % keys, value) for n in numbers))
-    producer.stdin.close()
-    c.require(producer.wait() == 0, "the producer failed")
 
 
 def p99_us(k):

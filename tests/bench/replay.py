@@ -1,30 +1,15 @@
 """The memory of a named replay into a topic, and its time with many partitions."""
 
 import argparse
-import json
 import os
 import pathlib
-import random
 import sys
 import tempfile
 import time
-import uuid
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "e2e"))
 import cluster as c
-
-
-def order():
-    customer = str(uuid.UUID(int=random.getrandbits(128)))
-    note = "deliver to the side door after six, ring twice and wait"
-    fields = {"order": random.getrandbits(30), "customer": customer, "cents": random.randrange(10**5)}
-    return fields | {"status": random.choice(["paid", "open"]), "note": note}
-
-
-def write_lines(path, size, count):
-    with open(path, "w") as lines:
-        for _ in range(count):
-            lines.write(f"k{random.randrange(500_000)}|{json.dumps([order() for _ in range(size // 190)])}\n")
+from sample_data import write_lines
 
 
 def fill(k, path, times=1):

@@ -11,8 +11,8 @@ from functools import partial
 from rows import Row, meter_of, records_in
 
 import cluster as c
-import replay
 import rows_disk
+import sample_data
 
 READ = "-C -e -q -X fetch.wait.max.ms=10 -X queued.min.messages=2000000 -X queued.max.messages.kbytes=1000000"
 WRITE = "-P -K '|' -z lz4 -X acks=all"
@@ -22,7 +22,7 @@ TASKS = {  # the command, and the same with kcat
     "cat": ("$strandlog cat from", f"$kcat {READ} -t from"),
     "cat as JSON": ("$strandlog cat from -o json", f"$kcat {READ} -t from -J"),
     "replay": (
-        "$strandlog replay from --into to --name once",
+        "$strandlog replay from --into to --name once --exactly-once",
         f"$kcat {READ} -t from -K '|' | $kcat {WRITE} -t to",
     ),
 }
@@ -61,7 +61,7 @@ def scratch():
 def command_rows(_):
     for size, count in ((200, 1_500_000), (10_000, 30_000)):
         with scratch() as directory:
-            replay.write_lines(f"{directory}/lines", size, count)
+            sample_data.write_lines(f"{directory}/lines", size, count)
             with open(f"{directory}/lines") as lines, open(f"{directory}/objects", "w") as objects:
                 for line in lines:
                     key, _, value = line[:-1].partition("|")

@@ -12,7 +12,7 @@ from functools import partial
 from rows import Figures, Row, meter_of, records_in
 
 import cluster as c
-import compaction
+import sample_data
 
 REPLICAS = 3
 RECORD_BYTES = 1024
@@ -70,11 +70,12 @@ def compact(keys, value_bytes):
     """Every key is written twice."""
     with c.Cluster() as k:
         create_topic(k, 1)
-        compaction.load(k, keys, 2 * keys, value_bytes)
+        sample_data.load(k, keys, 2 * keys, value_bytes)
+        consent = ["--yes"] if b"--yes" in k.run("help", "topic", "set").stdout else []  # not in 0.5.0
         with meter_of(k) as meter:
-            k.on_cluster("topic", "set", "t", "cleanup.policy=compact", "--yes")
+            k.on_cluster("topic", "set", "t", "cleanup.policy=compact", *consent)
             k.on_cluster("topic", "compact", "t")
-    return meter.figures(2 * keys * (compaction.KEY_BYTES + value_bytes) / 1e6)
+    return meter.figures(2 * keys * (sample_data.KEY_BYTES + value_bytes) / 1e6)
 
 
 def rebuild(partitions, seconds):
@@ -82,6 +83,7 @@ def rebuild(partitions, seconds):
         create_topic(k, partitions)
         bench_produce(k, 128 << 10, 64, seconds)
         megabytes, before = records_in(k, "t") * RECORD_BYTES / 1e6, set(k.uids("t").values())
+        k.dev("kill", 1)
         k.dev("wipe", 1)
         k.dev("start", 1)
 
