@@ -498,8 +498,8 @@ const std::vector<BrokerSetting>& broker_settings() {
         .min = 1,
         .max = 10'000,
         .help =
-            "maximum number of replicas rebuilt at a time on one broker; the controller's value "
-            "applies"},
+            "maximum number of replicas rebuilt at a time on one broker, where 16 below 4MiB count "
+            "as one; the controller's value applies"},
        reloadable<&BrokerConfig::restore_concurrency>()},
       {{.name = "balance.enable",
         .type = OptionType::kBool,

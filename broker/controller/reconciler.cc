@@ -33,10 +33,11 @@ class Planner {
   Planner(const Catalog& catalog, const View& view) : catalog_(catalog), view_(view) {}
 
   /// One that moves already.
-  void count(const CatalogPartition& partition) {
+  void count(const wire::TopicPartition& where, const CatalogPartition& partition) {
     const wire::CatalogReplica& to = partition.move->to;
     if (!partition.move->cancelled && alive(to.broker) && can_change(partition)) {
-      for (const auto& learner : partition.move->learners()) ++under_way_[learner.broker];
+      for (const auto& learner : partition.move->learners())
+        under_way_[learner.broker] += weight_of(where);
       const wire::CatalogReplica* from = partition.find(partition.move->from);
       if (from && view_.is_failing(from->broker)) evacuated_ = from->broker;
     }
@@ -105,13 +106,13 @@ class Planner {
       if (wish.move.to.broker != BrokerId{}) {
         size_t& coming = under_way_[wish.move.to.broker];
         // A throttled reassignment can take days, so it leaves places for rebuilds.
-        const size_t limit = wish.is_reassignment ? most - most / 4 : most;
+        const size_t limit = kSmallMovesPerPlace * (wish.is_reassignment ? most - most / 4 : most);
         auto& second = wish.move.second;
         if (coming >= limit || (second && under_way_[second->broker] >= limit)) continue;
-        ++coming;
+        coming += weight_of(wish.move.where);
         wish.move.to.uid = std::exchange(uid, uid.plus(1));
         if (second) {
-          ++under_way_[second->broker];
+          under_way_[second->broker] += weight_of(wish.move.where);
           second->uid = std::exchange(uid, uid.plus(1));
         }
       }
@@ -121,6 +122,11 @@ class Planner {
   }
 
  private:
+  static constexpr size_t kSmallMovesPerPlace = 16;
+
+  size_t weight_of(const wire::TopicPartition& where) const {
+    return view_.is_small(where) ? 1 : kSmallMovesPerPlace;
+  }
   bool alive(BrokerId broker) const { return view_.presence(broker) == Presence::kAlive; }
   /// Its broker is not coming back, or is to have nothing.
   bool has_to_leave(const wire::CatalogReplica& replica) const {
@@ -497,7 +503,7 @@ ptrdiff_t replicas_in_rack(const Catalog& catalog, const CatalogPartition& parti
 std::vector<wire::catalog::MoveReplica> plan_next_moves(const Catalog& catalog, const View& view,
                                                         size_t most, PlanCursor& cursor) {
   Planner planner(catalog, view);
-  for (const auto& where : catalog.moving()) planner.count(*catalog.partition(where));
+  for (const auto& where : catalog.moving()) planner.count(where, *catalog.partition(where));
   if (const auto* own = catalog.partition(kCatalogPartition)) {
     planner.look_at(kCatalogPartition, *own);
   }

@@ -61,6 +61,8 @@ struct View {
   std::function<void(const wire::TopicPartition&)> on_no_majority = [](const auto&) {};
   /// Is called for a topic's partition that has a replica in a critical rack; see RackExposure.
   std::function<void(const wire::TopicPartition&)> on_exposed = [](const auto&) {};
+  /// Its log is so short that the steps of a move take longer than the copy.
+  std::function<bool(const wire::TopicPartition&)> is_small = [](const auto&) { return false; };
 
   /// Its broker is alive, and it is in service.
   bool is_healthy(const Catalog& catalog, const wire::CatalogReplica& replica,
@@ -95,7 +97,7 @@ struct PlanCursor {
 /// A new replica prefers a rack that has none, and goes to
 /// another broker if it does not fit on its own. None for a
 /// partition without a live majority: nobody could take it in. To each broker come at most `most`
-/// moves at a time, not counting those that cannot end now.
+/// moves at a time, not counting those that cannot end now. 16 small ones count as one.
 /// With `may_repair`, it also evacuates one failing disk, and follows plan_voter_change().
 /// It examines the catalog's group and the next partitions of topics, advances `cursor`, and starts
 /// again after the last partition.

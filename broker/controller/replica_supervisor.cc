@@ -10,6 +10,7 @@ namespace {
 constexpr int64_t kMendsWithinMs = 5000;
 constexpr int64_t kFullIsOldMs = 6'000;  // a broker reports a full disk for less time than this
 constexpr size_t kRestartsPerLook = 100;
+constexpr uint64_t kSmallLogBytes = 4u << 20;
 }  // namespace
 
 void ReplicaSupervisor::replace_replicas() {
@@ -103,6 +104,9 @@ View ReplicaSupervisor::view() const {
   view.is_failing = [this](BrokerId id) { return is_failing(id); };
   view.is_unstable = [this](BrokerId id) { return survey_.absence_of(id).is_unstable(); };
   view.is_held = [this](const CatalogPartition& partition) { return survey_.is_held(partition); };
+  view.is_small = [this](const wire::TopicPartition& where) {
+    return survey_.has_size(where) && survey_.size_of(where) < kSmallLogBytes;
+  };
   view.may_repair = may_repair(config_, catalog_);
   view.may_rearrange = may_rearrange(config_, catalog_);
   return view;

@@ -113,6 +113,21 @@ TEST_F(ReconcilerTest, OneThatIsOutOfServiceIsReplacedWhereItIs) {
   EXPECT_EQ(moves[0].to, replica(8, 2));
 }
 
+TEST_F(ReconcilerTest, SmallReplicasShareAPlace) {
+  another_on({1, 2, 3});
+  faulty_ = {Uid{6}, Uid{12}};
+  View seen = view();
+  const auto moves = plan_moves(catalog_, seen, 1);
+  ASSERT_EQ(moves.size(), 1u);
+
+  seen.is_small = [](const auto&) { return true; };
+
+  EXPECT_EQ(plan_moves(catalog_, seen, 1).size(), 2u);
+  apply(moves[0]);
+  EXPECT_EQ(plan_moves(catalog_, seen, 1).size(), 1u);
+  EXPECT_TRUE(plan(1).empty());
+}
+
 TEST_F(ReconcilerTest, APlanInStepsReachesEveryPartitionAndStartsAgain) {
   const wire::TopicPartition other = another_on({1, 2, 3});
   faulty_ = {Uid{6}, Uid{12}};
