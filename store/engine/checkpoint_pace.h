@@ -18,11 +18,14 @@ class CheckpointPace {
   bool is_outrun(uint64_t journaled, uint64_t filed) const {
     const uint64_t done = filed - filed_before_;
     if (done >= to_file_) return false;
-    const double progress = static_cast<double>(done) / static_cast<double>(to_file_);
+    const uint64_t steps = done * kSteps / to_file_;
+    const double progress = static_cast<double>(steps) / kSteps;
     return static_cast<double>(journaled) > room_ * (kFreeShare + kPacedShare * progress);
   }
 
  private:
+  // The room comes in steps, because many small group commits cost more than a few large ones.
+  static constexpr uint64_t kSteps = 64;
   // The rest of the room is for the time of the flushes.
   static constexpr double kFreeShare = 0.1, kPacedShare = 0.7;
 

@@ -119,7 +119,8 @@ TEST_F(ManyReplicas, KeepTakingAppendsWhileASlowCheckpointRuns) {
   while (store().figures().checkpoints < 4) {
     const bool has_room = !store().full() && store().room_for(128'000).ok();
     pause = has_room ? 0 : pause + 1;
-    longest_pause = std::max(longest_pause, pause);
+    // During the first one, the same queue still creates the journal's files.
+    if (store().figures().checkpoints > 0) longest_pause = std::max(longest_pause, pause);
     ASSERT_LT(pause + uid, 10'000u);
     for (int i = 0; has_room && i < 8; ++i) tested_->append(1 + uid++ % kReplicas, Term{1}, 16'000);
     if (has_room) commit();
