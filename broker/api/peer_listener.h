@@ -30,8 +30,8 @@ class PeerListener {
   void on_member(const wire::PeerMessage& message);
   void route_contents(const wire::PeerMessage& message, const std::vector<Bytes>& frames);
   void relay_notices(const wire::PeerMessage& message);
-  /// The follower's topic is deleted, and its leader's broker does not know that.
   void respond_to_check(const wire::PeerMessage& message);
+  /// The follower's topic is deleted, and its leader's broker does not know that.
   bool misses_deletion(BrokerId leader, Uid follower) const;
   void learn_from_stranger(const wire::PeerMessage& message, const std::vector<Bytes>& frames);
   void take_catalog_entries(const wire::PeerMessage& message, const std::vector<Bytes>& frames,
