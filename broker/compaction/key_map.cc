@@ -13,9 +13,8 @@ KeyMap::KeyMap(uint64_t max_bytes, uint64_t max_keys)
                       kLeastSlots)),
       capacity_(slots_.size() / 8 * 7) {}
 
-// The range fixes the hash's upper bits, so its lower bits choose the slot.
 size_t KeyMap::find(KeyHash key) const {
-  size_t at = ((key.high & UINT32_MAX) * slots_.size()) >> 32;
+  size_t at = home_of(key);
   while (slots_[at].position_after != 0 &&
          (slots_[at].high != key.high || slots_[at].low != key.low))
     at = at + 1 == slots_.size() ? 0 : at + 1;

@@ -25,6 +25,8 @@ class KeyMap {
   /// Returns the key's previous position. A key outside the range changes nothing.
   std::optional<uint64_t> put(KeyHash key, uint64_t position);
   bool contains(KeyHash key) const;
+  /// Starts to load the key's slot into the processor's cache.
+  void prefetch(KeyHash key) const { __builtin_prefetch(&slots_[home_of(key)]); }
   bool has_next_range() const { return last_ != UINT64_MAX; }
   /// Empties the map and moves on to the next hashes. Only if there is a next range.
   void next_range();
@@ -37,6 +39,8 @@ class KeyMap {
   };
 
   bool is_in_range(uint64_t high) const { return high >= first_ && high <= last_; }
+  /// The range fixes the hash's upper bits, so its lower bits choose the slot.
+  size_t home_of(KeyHash key) const { return ((key.high & UINT32_MAX) * slots_.size()) >> 32; }
   /// The key's slot, or the free one where it belongs.
   size_t find(KeyHash key) const;
   void halve_range();

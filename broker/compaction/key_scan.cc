@@ -98,16 +98,27 @@ Result<void> KeyScan::take_entry(const EntryView& entry) {
     if (phase_ == Phase::kDirtyParts) count_dirty(positions_[part_], part->records, part->bytes);
     ++part_;
   }
+  // Nearly every lookup misses the processor's cache, so several of them wait at the same time.
+  constexpr size_t kLookupsAtOnce = 64;
   TRY(for_each_record(entry, part, [this](const RecordView& record, uint64_t position) {
     if (!record.key || (input_.continues && is_mutant(Mutant::kNextLeaderSkipsKeys))) return true;
-    if (phase_ == Phase::kCleanParts) {
-      if (keys_->contains(hash_of(*record.key))) supersede(position);
-    } else if (const auto earlier = keys_->put(hash_of(*record.key), position)) {
-      supersede(is_mutant(Mutant::kCompactionKeepsFirst) ? position : *earlier);
-    }
+    keys_->prefetch(hashed_.emplace_back(hash_of(*record.key), position).first);
+    if (hashed_.size() == kLookupsAtOnce) look_up_hashed();
     return true;
   }));
+  look_up_hashed();
   return {};
+}
+
+void KeyScan::look_up_hashed() {
+  for (const auto& [hash, position] : hashed_) {
+    if (phase_ == Phase::kCleanParts) {
+      if (keys_->contains(hash)) supersede(position);
+    } else if (const auto earlier = keys_->put(hash, position)) {
+      supersede(is_mutant(Mutant::kCompactionKeepsFirst) ? position : *earlier);
+    }
+  }
+  hashed_.clear();
 }
 
 bool KeyScan::must_stop_before(int64_t appended_ms, uint64_t end_position) {

@@ -101,6 +101,7 @@ class KeyScan : public LogScan {
   uint64_t position_of(Offset offset) const {
     return positions_.back() + offset.value - input_.start.offset.value;
   }
+  void look_up_hashed();
   void supersede(uint64_t position);
   bool is_marked(uint64_t position) const;
 
@@ -118,6 +119,7 @@ class KeyScan : public LogScan {
   bool is_first_range_ = true;
   bool is_partial_ = false;
 
+  std::vector<std::pair<KeyHash, uint64_t>> hashed_;  ///< with positions, until they are looked up
   std::optional<KeyMap> keys_;
   std::map<uint64_t, std::bitset<kChunkPositions>> superseded_;
   std::vector<Span> spans_;
