@@ -579,9 +579,16 @@ const std::vector<BrokerSetting>& broker_settings() {
         .help = "time between checks for partitions that need compaction"},
        reloadable<&BrokerConfig::cleaner, &CleanerConfig::backoff_ms>(),
        {"log.cleaner.backoff.ms", kLong}},
-      {bytes_option(
-           "log.cleaner.io.max.bytes.per.second", "128MiB", 0, int64_t{1} << 40,
-           "maximum rate at which compaction reads and writes on this broker; 0: no limit"),
+      {{.name = "log.cleaner.io.max.bytes.per.second",
+        .type = OptionType::kInteger,
+        .unit = "BYTES",
+        .fallback = "-1",
+        .min = -1,
+        .max = int64_t{1} << 40,
+        .help =
+            "maximum rate at which compaction reads and writes on this broker; 0: no limit; -1: "
+            "half of the disk's time while clients write, and otherwise no limit",
+        .takes_units_of = OptionType::kBytes},
        reloadable<&BrokerConfig::cleaner, &CleanerConfig::bytes_per_second>()},
       {text_option(
            "link.sources.dir", "DIR",

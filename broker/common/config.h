@@ -46,10 +46,12 @@ struct BalanceConfig {
 };
 
 struct CleanerConfig {
-  int64_t backoff_ms = 15'000;             ///< between searches for partitions to compact
-  uint64_t memory_bytes = 128u << 20;      ///< for the keys and the superseded records of one pass
-  uint64_t bytes_per_second = 128u << 20;  ///< read and written; 0: no limit
-  uint64_t part_bytes = 256u << 10;        ///< of one compacted entry. Not a setting
+  static constexpr int64_t kAdaptiveRate = -1;  ///< see CompactionPace
+
+  int64_t backoff_ms = 15'000;         ///< between searches for partitions to compact
+  uint64_t memory_bytes = 128u << 20;  ///< for the keys and the superseded records of one pass
+  int64_t bytes_per_second = kAdaptiveRate;  ///< read and written; 0: no limit
+  uint64_t part_bytes = 256u << 10;          ///< of one compacted entry. Not a setting
   uint64_t step_bytes = 0;  ///< of the log that one step replaces; 0: derived. Not a setting
 };
 
@@ -63,8 +65,8 @@ struct ArchiveConfig {
 };
 
 struct LinkConfig {
-  uint64_t bytes_per_second = 100u << 20;    ///< 0: no limit
-  uint64_t memory_bytes = 32u << 20;         ///< for the responses of all sources
+  uint64_t bytes_per_second = 100u << 20;  ///< 0: no limit
+  uint64_t memory_bytes = 32u << 20;       ///< for the responses of all sources
   std::set<std::string> exports_users_to = {};
 };
 
@@ -122,17 +124,17 @@ struct BrokerConfig {
   std::vector<std::string> seeds;  ///< peer addresses a blank broker asks
   bool found_alone = false;        ///< --dev: a blank broker founds a cluster of itself
 
-  int64_t disk_stall_ms = 1000;           ///< a round not written for longer ends leaderships
-  uint32_t max_message_bytes = 1048588;   ///< one record batch
-  int64_t create_timeout_ms = 10'000;     ///< an unfinished creation begins anew elsewhere
-  int64_t replace_after_ms = 600'000;     ///< replicas of a silent broker are made elsewhere
+  int64_t disk_stall_ms = 1000;          ///< a round not written for longer ends leaderships
+  uint32_t max_message_bytes = 1048588;  ///< one record batch
+  int64_t create_timeout_ms = 10'000;    ///< an unfinished creation begins anew elsewhere
+  int64_t replace_after_ms = 600'000;    ///< replicas of a silent broker are made elsewhere
   int64_t replace_drained_after_ms = 86'400'000;
   bool repairs_enabled = true;            ///< see broker/view/repairs.h
   uint64_t restore_bytes_per_second = 0;  ///< to replicas that are being made anew; 0: no limit
   uint64_t restore_busy_bytes_per_second = 40u << 20;  ///< the same while clients write; 0: as ever
   uint32_t restore_concurrency = 16;                   ///< of them to one broker at a time
-  int64_t retention_check_ms = 5'000;                    ///< between looks at what may go
-  uint64_t disk_budget = 0;                              ///< of all logs here; 0: no bound
+  int64_t retention_check_ms = 5'000;                  ///< between looks at what may go
+  uint64_t disk_budget = 0;                            ///< of all logs here; 0: no bound
   int64_t scrub_interval_ms = 7 * 24 * 3600 * int64_t{1000};  ///< all is read once in it; 0: never
   uint32_t max_feature_level = kSupportedFeatureLevel;  ///< the cluster's level does not rise above
   int64_t max_clock_skew_ms = 5000;         ///< a clock further from the cluster's time is not used

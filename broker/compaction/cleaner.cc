@@ -31,7 +31,8 @@ uint64_t part_bytes_for(const KeyScan& keys) {
 uint64_t step_bytes_for(const CleanerConfig& config, const store::SharedPrefix& prefix) {
   if (config.step_bytes != 0) return config.step_bytes;
   uint64_t bytes = config.memory_bytes / 16;
-  if (config.bytes_per_second != 0) bytes = std::min(bytes, config.bytes_per_second / 2);
+  if (config.bytes_per_second > 0)
+    bytes = std::min(bytes, static_cast<uint64_t>(config.bytes_per_second) / 2);
   return std::max(
       {bytes, 4 * config.part_bytes, prefix ? prefix->parts.size() * kStepBytesPerListedPart : 0});
 }

@@ -178,8 +178,10 @@ void Compactor::run() {
   look_around();
   is_waiting_ = (worker_ != nullptr && worker_->is_busy()) || read_;
   if (is_waiting_) return;
+  const Time now = context_.turn.now;
+  pace_.on_work_done(now, context_.replicas.do_clients_write());
   if (!pass_) begin_next();
-  if (!pass_ || context_.turn.now < resume_at_) return;
+  if (!pass_ || now < pace_.resume_at()) return;
 
   const Uid uid = pass_->uid();
   Replica* replica = context_.replicas.find(uid);
@@ -278,7 +280,8 @@ Result<void> Compactor::advance(Replica& replica) {
     next = Next::kPause;
   }
   is_waiting_ = next == Next::kAwaitCommit;
-  if (next == Next::kPause) resume_at_ = context_.turn.now.plus_ms(kBusyPauseMs);
+  if (is_waiting_) pace_.on_work_begun(context_.turn.now);
+  if (next == Next::kPause) pace_.pause_until(context_.turn.now.plus_ms(kBusyPauseMs));
   if (next == Next::kEnd) finish(replica);
   if (next == Next::kSuspend) {
     suspended_ = end_pass();
@@ -299,6 +302,7 @@ Result<void> Compactor::read(const Replica& replica, store::ReadRequest request)
   } else {
     read_ = {ticket, request.uid, replica.stored->start.index};
     is_waiting_ = true;
+    pace_.on_work_begun(context_.turn.now);
   }
   return {};
 }
@@ -306,6 +310,7 @@ Result<void> Compactor::read(const Replica& replica, store::ReadRequest request)
 void Compactor::on_read(const store::ReadDone& event) {
   if (!read_ || read_->ticket != event.ticket) return;
   const Read done = *std::exchange(read_, std::nullopt);
+  pace_.on_work_done(context_.turn.now, context_.replicas.do_clients_write());
   const Replica* replica = context_.replicas.find(done.uid);
   if (!rule_for(replica) || replica->stored->start.index != done.start ||
       (!event.result.ok() && !replica->leads())) {
@@ -399,11 +404,7 @@ void Compactor::take(const Replica& replica, store::ReadResult result) {
 void Compactor::charge(uint64_t bytes, const char* counter) {
   if (bytes == 0) return;
   context_.metrics.counters[counter] += bytes;
-  const uint64_t rate = context_.config.cleaner.bytes_per_second;
-  if (rate == 0) return;
-  constexpr int64_t kBurstMs = 10;
-  resume_at_ = std::max(resume_at_, context_.turn.now.plus_ms(-kBurstMs));
-  resume_at_.us += static_cast<int64_t>(bytes * 1'000'000 / rate);
+  pace_.on_bytes(context_.turn.now, bytes);
 }
 
 void Compactor::finish(const Replica& replica) {

@@ -5,6 +5,7 @@
 
 #include "broker/common/event_reporter.h"
 #include "broker/common/responder.h"
+#include "broker/compaction/compaction_pace.h"
 #include "broker/compaction/pass.h"
 #include "broker/compaction/worker.h"
 #include "broker/replication/replica_sweep.h"
@@ -30,7 +31,7 @@ class Compactor {
   void on_elected(Uid uid);
   /// Looks for partitions that are due, and advances the running pass.
   void run();
-  Time next_deadline() const { return pass_ && !is_waiting_ ? resume_at_ : Time{INT64_MAX}; }
+  Time next_deadline() const { return pass_ && !is_waiting_ ? pace_.resume_at() : Time{INT64_MAX}; }
 
  private:
   /// What the broker remembers of a partition that it leads.
@@ -94,7 +95,7 @@ class Compactor {
   std::unique_ptr<CompactionPass> suspended_;
   Time began_, suspended_until_;
   std::optional<Read> read_;  ///< for pass_, or else for an oldest dirty record
-  Time resume_at_;
+  CompactionPace pace_{context_.config.cleaner};
   bool is_waiting_ = false;  ///< for the disk, the worker or a commit, which all cause a turn
 };
 

@@ -72,7 +72,7 @@ struct Replica {
   Index own_loss_marker;                ///< that it appended then; 0 without a forced recovery
   int64_t appended_before_loss_ms = 0;  ///< of the last entry before that marker
   std::string marker_body;              ///< of the catalog's next loss marker
-  Time gives_way_again;  ///< as a leader that cannot read what somebody needs
+  Time gives_way_again;                 ///< as a leader that cannot read what somebody needs
   RoundNumber trimmed_in;
   /// Who spoke last without being a member, as far as is known here: it is answered where it spoke.
   std::optional<std::pair<Uid, BrokerId>> stranger;
@@ -139,6 +139,8 @@ class Replicas {
   using Throttle = std::function<std::optional<uint64_t>(const store::ReplicaSpec&, BrokerId)>;
   /// All throttled learners share one allowance.
   void set_throttle(Throttle throttle) { throttle_ = std::move(throttle); }
+  /// Records were committed on this broker during the last second or two.
+  bool do_clients_write() const { return pace_.do_clients_write(now_); }
 
   /// It is called for a leader that can still append, just before a transfer begins.
   void set_before_transfer(std::function<void(Replica&)> call) {

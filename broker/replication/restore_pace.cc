@@ -12,10 +12,12 @@ constexpr int64_t kSecond = 1'000'000;
 
 }  // namespace
 
+bool RestorePace::do_clients_write(Time now) const { return last_.number + 1 >= now.us / kSecond; }
+
 uint64_t RestorePace::rate(Time now) const {
   const uint64_t most = config_.restore_bytes_per_second;
   const int64_t second = now.us / kSecond;
-  const bool is_busy = last_.number + 1 >= second && config_.restore_busy_bytes_per_second > 0;
+  const bool is_busy = do_clients_write(now) && config_.restore_busy_bytes_per_second > 0;
   if (!is_busy) return most;
   const uint64_t written = std::max(last_.bytes, before_.number + 1 >= second ? before_.bytes : 0);
   const uint64_t beside = config_.restore_busy_bytes_per_second + kTimesWhatIsWritten * written;

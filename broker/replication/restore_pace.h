@@ -20,6 +20,8 @@ class RestorePace {
   void sent(Time now, uint64_t bytes);
   /// From then on the next may leave.
   Time next() const { return next_; }
+  /// In this second, or in the one before.
+  bool do_clients_write(Time now) const;
   /// Many short appends disturb others less than one long one does.
   bool is_bounded(Time now) const { return rate(now) > 0; }
 

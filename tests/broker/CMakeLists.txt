@@ -17,6 +17,7 @@ strandlog_test(broker_test
     catalog/state_tables_test.cc
     cluster/group_changes_test.cc
     cluster/leader_transfers_test.cc
+    compaction/compaction_pace_test.cc
     common/broker_settings_test.cc
     catalog/lifetimes_test.cc
     common/cluster_clock_test.cc
