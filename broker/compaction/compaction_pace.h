@@ -24,7 +24,7 @@ class CompactionPace {
       charge(now, static_cast<int64_t>(bytes) * 1'000'000 / config_.bytes_per_second);
   }
   /// The pass waits for a read or a commit. Its worker has a low priority, and needs no rest.
-  void on_work_begun(Time now) { working_since_ = now; }
+  void on_work_begun(Time now) { working_since_ = working_since_.value_or(now); }
   void on_work_done(Time now, bool do_clients_write) {
     const std::optional<Time> began = std::exchange(working_since_, std::nullopt);
     if (began && do_clients_write && config_.bytes_per_second == CleanerConfig::kAdaptiveRate)

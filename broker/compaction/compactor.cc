@@ -178,13 +178,14 @@ void Compactor::run() {
   look_around();
   is_waiting_ = (worker_ != nullptr && worker_->is_busy()) || read_;
   if (is_waiting_) return;
-  const Time now = context_.turn.now;
-  pace_.on_work_done(now, context_.replicas.do_clients_write());
   if (!pass_) begin_next();
-  if (!pass_ || now < pace_.resume_at()) return;
+  if (!pass_) return;
 
   const Uid uid = pass_->uid();
   Replica* replica = context_.replicas.find(uid);
+  if (replica == nullptr || !pass_->awaits_commit(*replica))
+    pace_.on_work_done(context_.turn.now, context_.replicas.do_clients_write());
+  if (context_.turn.now < pace_.resume_at()) return;
   const auto rule = rule_for(replica);
   if (!rule || !pass_->applies_to(*replica, *rule)) {
     end_pass();

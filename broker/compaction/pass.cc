@@ -160,7 +160,7 @@ uint64_t CompactionPass::peak_bytes(uint64_t step_bytes) const {
 Result<CompactionPass::Next> CompactionPass::write(Replica& replica) {
   if (cleaner_->built().empty()) return cleaner_->is_done() ? finish_step(replica) : Next::kRead;
   // With one part in flight, a producer's batch waits behind at most one.
-  if (!written_.empty() && replica.commit < written_.back().index) return Next::kAwaitCommit;
+  if (awaits_commit(replica)) return Next::kAwaitCommit;
   const BuiltPart& built = cleaner_->built().front();
   if (context_.store.full()) return Error{Code::kBusy, "the group commit is full"};
   TRY(context_.store.room_for(built.part.bytes));

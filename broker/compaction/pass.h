@@ -39,6 +39,9 @@ class CompactionPass {
   /// The offset that it was to reach before min.compaction.lag.ms and its memory limited it.
   Offset wanted_end() const { return wanted_end_; }
   const Totals& totals() const { return totals_; }
+  bool awaits_commit(const Replica& replica) const {
+    return !written_.empty() && replica.commit < written_.back().index;
+  }
 
   // ---- only while no worker has its scan
   /// False once the topic's settings have changed, somebody else has changed the log start, or the
