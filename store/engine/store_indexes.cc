@@ -34,7 +34,8 @@ void ShardStore::save_scanned_indexes() {
       continue;
     if (!ends_file && !may_overwrite_behind_segments(*log)) {
       unsaved_until_checkpoint_.insert(std::move(next));
-    } else if (const SegmentIndex* index = reads_.index_of(uid, range)) {
+    } else if (const SegmentIndex* index = reads_.index_of(uid, range);
+               index != nullptr && !index->has_damage()) {
       mark<"store: the index of a scanned segment is saved">();
       index_saver_.save(uid, range, *index);
     }
