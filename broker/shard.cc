@@ -147,10 +147,17 @@ void Shard::watch_space() {
   cluster_->machine.watch_space(partitions_->retention.is_near_budget());
 }
 
-// Nothing more is taken, and so nothing promised.
+// Nothing more is taken, and so nothing promised. The last checkpoint can take seconds, so clients
+// are told to go elsewhere.
 void Shard::seal() {
   transport_.poll(net_events_);
+  for (const NetEvent& event : net_events_) {
+    if (event.incoming && event.listener == ListenerKind::kClient &&
+        event.kind == NetEvent::Kind::kMessage)
+      listeners_->native.refuse(event, Code::kBusy, "this broker is stopping: retry");
+  }
   net_events_.clear();
+  listeners_->kafka.close_all();
   repair_->scrub.look_for_deleted_files();
   finish_disk();
   is_wound_down_ = is_wound_down_ || turn_.now >= stop_deadline_->plus_ms(-kSealPatienceMs) ||

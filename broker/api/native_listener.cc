@@ -16,20 +16,21 @@ void count_response(const ReplyTo& to, Time now) {
 
 }  // namespace
 
+void NativeListener::refuse(const NetEvent& event, Code code, const std::string& why) {
+  const ReplyTo to{&responder_, event.link, wire::request_id_of(event.message.control)};
+  to.fail(code, why);
+}
+
 void NativeListener::on_message(const NetEvent& event) {
-  if (!event.denial.empty()) {
-    const ReplyTo to{&responder_, event.link, wire::request_id_of(event.message.control)};
-    return to.fail(Code::kDenied, event.denial);
-  }
+  if (!event.denial.empty()) return refuse(event, Code::kDenied, event.denial);
   auto request = wire::decode_request(event.message.control);
   const auto frames = request.ok() && request->has_packed_frames
                           ? wire::unpack_frames(event.message.blobs)
                           : Result<std::vector<Bytes>>(event.message.blobs);
   if (!request.ok() || !frames.ok()) {
     ++metrics_.counters[counter_name("requests_malformed_total")];
-    const ReplyTo to{&responder_, event.link, wire::request_id_of(event.message.control)};
     const Error& why = request.ok() ? frames.error() : request.error();
-    return to.fail(why.code, why.text);
+    return refuse(event, why.code, why.text);
   }
   RequestMetrics& metrics = metrics_.requests[{"native", traits_of(request->body).name}];
   ReplyTo to{&responder_, event.link, request->id, {}, turn_.now, &metrics};

@@ -45,6 +45,8 @@ class NativeListener {
 
   /// A message from the client port. A malformed one gets an error response.
   void on_message(const NetEvent& event);
+  /// Responds with an error, and reads no more of the message than its request ID.
+  void refuse(const NetEvent& event, Code code, const std::string& why);
   /// Fills the page with the connections after this one. Returns the last of a full page, or else
   /// 0.
   uint64_t list_connections(uint64_t after, std::vector<wire::Connection>& page);

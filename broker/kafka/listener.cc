@@ -54,6 +54,16 @@ void KafkaListener::receive() {
   for (size_t i = 0; i < left; ++i) start_small_request(queue_[i]);
 }
 
+void KafkaListener::close_all() {
+  if (!port_.server) return;
+  port_.server->poll(events_);
+  for (const StreamEvent& event : std::exchange(events_, {})) {
+    if (event.kind == StreamEvent::Kind::kOpened) port_.server->close(event.stream);
+  }
+  while (!connections_.empty())
+    close(connections_.begin()->first, {Code::kClosed, "the broker is stopping"});
+}
+
 void KafkaListener::open(const StreamEvent& event) {
   const StreamId stream = event.stream;
   auto& connection = connections_[stream].connection;

@@ -28,6 +28,8 @@ class KafkaListener {
   void receive();
   /// Continues the requests whose handlers have responded, and writes responses.
   void respond();
+  /// Instead of both, once the broker serves no more. It also closes those that have just opened.
+  void close_all();
   Time next_deadline() const;
   /// As NativeListener::list_connections().
   uint64_t list_connections(uint64_t after, std::vector<wire::Connection>& page) const;
