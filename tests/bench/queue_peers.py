@@ -57,6 +57,11 @@ def start_rabbit(nodes):
     return nodes.address(1)
 
 
+def jobs_driver():
+    command = peer_systems.java(str(pathlib.Path(__file__).with_name("Jobs.java")))
+    return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+
 def run_jobs(driver, system, servers, name=None, seconds=5):
     print(system, servers, name or f"q{time.time_ns()}", seconds, file=driver.stdin, flush=True)
     line = driver.stdout.readline()
@@ -104,11 +109,8 @@ def main():
     c.require(peer_systems.kafka_jars(), "Java or Kafka's jars are missing")
     for peer in options.only:
         c.require(shutil.which(peers[peer]), f"{peers[peer]} is missing: install it, or use --only")
-    command = peer_systems.java(str(pathlib.Path(__file__).with_name("Jobs.java")))
     with contextlib.ExitStack() as stack, contextlib.redirect_stdout(sys.stderr):
-        driver = stack.enter_context(
-            subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        )
+        driver = stack.enter_context(jobs_driver())
         systems = start_systems(stack, partial(run_jobs, driver, seconds=options.duration), options)
         runs = [{name: run() for name, run in systems.items()} for _ in range(options.repetitions)]
     medians = {name: statistics.median(run[name] for run in runs) for name in systems}

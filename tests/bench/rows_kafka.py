@@ -14,6 +14,7 @@ import confluent_kafka
 import everyday
 import kafka_peer
 import peer_systems
+import queue_peers
 import workload
 
 TRANSACTIONS_WARM_SECONDS = 5
@@ -31,6 +32,15 @@ def transact(producers, seconds, pids, servers, topic):
     with Meter(pids) as meter:
         rate, p99_ms, commits = map(float, peer_systems.output_of(*command).split()[-3:])
     return meter.figures(commits, rate, p99_ms)
+
+
+def work_off(driver, seconds, pids, servers, topic):
+    with Meter(pids) as meter:
+        rate = queue_peers.run_jobs(driver, "kafka", servers, topic, seconds)
+    settings = {"bootstrap.servers": servers, "group.id": "bench"}
+    with contextlib.closing(confluent_kafka.Consumer(settings)) as consumer:
+        _, jobs = consumer.get_watermark_offsets(confluent_kafka.TopicPartition(topic, 0), c.DEADLINE)
+    return meter.figures(jobs, rate)
 
 
 def query_ends(partitions, seconds, pids, servers, topic):
@@ -83,5 +93,7 @@ def kafka_rows(seconds, warm_seconds):
         yield row("produce and consume", "128 KiB batches", "records", 6, stream, driver, bulk)
         for producers, size in ((1, "1 producer"), (8, "8 producers")):
             yield row("transactions", size, "commits", 3, transact, producers)
+        with queue_peers.jobs_driver() as workers:
+            yield row("queue", "4 workers", "jobs", 1, work_off, workers)
         for partitions, size in ((1, "1 partition"), (100, "100 partitions")):
             yield row("end offsets", size, "queries", partitions, query_ends, partitions)

@@ -1,6 +1,6 @@
 """One table of the features through their interfaces, each beside its peer or its physical limit.
 
-The kafka rows need a JDK, and Kafka's jars in KAFKA_LIBS or KAFKA_HOME/libs. The data goes to TMPDIR.
+The kafka rows need a JDK, and the jars of tests/compat/clients/pom.xml in KAFKA_LIBS. The data goes to TMPDIR.
 """
 
 import argparse
@@ -15,6 +15,7 @@ from unittest import mock
 from rows import Figures
 
 import cluster as c
+import rows_archive
 import rows_command
 import rows_disk
 import rows_kafka
@@ -24,6 +25,7 @@ GROUPS = {
     "produce": rows_disk.produce_rows,
     "compaction": rows_disk.compaction_rows,
     "rebuild": rows_disk.rebuild_rows,
+    "archive": rows_archive.archive_rows,
     "command": rows_command.command_rows,
     "encryption": rows_command.encryption_rows,
     "kafka": rows_kafka.kafka_rows,
