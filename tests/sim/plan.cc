@@ -291,7 +291,7 @@ Plan draw_plan(uint64_t seed) {
     plan.has_bank = true;
     plan.config.cleaner = {.backoff_ms = bank.pick<int64_t>({200, 2000}),
                            .memory_bytes = bank.pick<uint64_t>({512, 1u << 20}),
-                           .bytes_per_second = bank.pick<uint64_t>({0, 16u << 10}),
+                           .bytes_per_second = bank.pick<int64_t>({0, 16u << 10}),
                            .part_bytes = bank.pick<uint64_t>({150, 256u << 10}),
                            .step_bytes = bank.pick<uint64_t>({0, 1000, 8000})};
   }
