@@ -114,6 +114,20 @@ def test_one_signal_ends_whoever_writes_to_nobody():
     reader.communicate()
 
 
+def test_a_signal_tears_no_record_for_a_slow_reader():
+    t = topic()
+    produce(t, b"".join(b"order-%06d-of-thirty-one-byte\n" % i for i in range(20000)))
+    for words in (["cat", t], ["consume", t, "-g", t], ["cat", t, "-o", "jsonl"]):
+        reader = start(*words)
+        waiting = array.array("i", [0])
+        fills = lambda: fcntl.ioctl(reader.stdout, termios.FIONREAD, waiting) == 0 and waiting[0] > 60000
+        c.wait_for("its pipe is full", fills)
+        reader.send_signal(signal.SIGTERM)
+        same(reader.wait(timeout=c.DEADLINE), 130)
+        printed, errors = reader.communicate()
+        c.require(printed.endswith(b"\n") and b"closed" not in errors, f"{words}: {printed[-40:]} {errors}")
+
+
 # --------------------------------------------------------------------- descriptors and their ends
 
 

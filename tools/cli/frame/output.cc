@@ -1,6 +1,7 @@
 // Output: data to stdout, as a table, JSON, JSON lines or bare names.
 #include "tools/cli/frame/output.h"
 
+#include <fcntl.h>
 #include <linux/sockios.h>
 #include <poll.h>
 #include <sys/ioctl.h>
@@ -20,10 +21,10 @@
 
 namespace strandlog::tools {
 
-void Out::write(std::string_view text) {
-  has_dropped_ |= stopped() && !text.empty();
+void Out::write(std::string_view text, std::string_view ending) {
+  has_dropped_ |= stopped() && !(text.empty() && ending.empty());
   if (stopped()) return;
-  buffer_.append(text);
+  piece_ends_.push_back(buffer_.append(text).append(ending).size());
   if (buffer_.size() >= limit_) flush();
 }
 
@@ -37,12 +38,23 @@ void Out::flush() {
       closed_ = true;
     } else if (errno == EINTR && interrupted()) {
       closed_ = true;  // a reader that does not read must not hold up the end
+      finish_piece(buffer_.size() - left.size());
     } else if (errno != EINTR) {
       state_ = Error{Code::kIo, std::string("writing the output failed: ") + std::strerror(errno)};
     }
   }
   has_dropped_ |= !left.empty();
   buffer_.clear();
+  piece_ends_.clear();
+}
+
+// The pipe is full, so it grows by the rest. If it cannot, the next signal of OnInterrupt ends the
+// write.
+void Out::finish_piece(size_t written) {
+  if (written == 0) return;
+  const size_t rest = *std::ranges::lower_bound(piece_ends_, written) - written;
+  ::fcntl(descriptor_, F_SETPIPE_SZ, ::fcntl(descriptor_, F_GETPIPE_SZ) + static_cast<int>(rest));
+  (void)!::write(descriptor_, buffer_.data() + written, rest);
 }
 
 void Out::look() {

@@ -22,8 +22,9 @@ enum class OutputFormat { kTable, kJson, kJsonl, kNames };
 class Out {
  public:
   explicit Out(int descriptor, size_t limit = 1 << 20) : descriptor_(descriptor), limit_(limit) {}
-  /// Writes out when `limit` is reached; after a failure everything is dropped.
-  void write(std::string_view text);
+  /// Writes out when `limit` is reached; after a failure everything is dropped. After Ctrl-C, a
+  /// pipe's reader gets `text` and `ending` whole or not at all.
+  void write(std::string_view text, std::string_view ending = {});
   void flush();
   /// Nothing more needs to be made: the reader is gone (`| head`, no failure) or a write failed.
   bool stopped() const { return closed_ || !state_.ok(); }
@@ -38,9 +39,12 @@ class Out {
   const Result<void>& state() const { return state_; }
 
  private:
+  void finish_piece(size_t written);
+
   int descriptor_;
   size_t limit_;
   std::string buffer_;
+  std::vector<size_t> piece_ends_;  ///< in buffer_, of each write()
   bool closed_ = false;
   bool has_dropped_ = false;  ///< some output never reached the descriptor
   Result<void> state_;

@@ -46,8 +46,8 @@ class Member : public client::GroupListener {
     const auto result = read_on(ends);
     const auto committed = commit_read(true);
     end_records(invocation_, written_ > 0);
-    if (!result.ok()) return result.error();
     if (interrupted()) return Exit::kInterrupted;
+    if (!result.ok()) return result.error();
     TRY(committed);
     if (reader_.is_unread()) return reader_.unread_error();
     if (uncommitted_) return *uncommitted_;

@@ -18,11 +18,10 @@ void write_record(Invocation& invocation, const client::ConsumedRecord& record, 
   Out& out = *invocation.out;
   if (!invocation.format_given || invocation.format == OutputFormat::kTable) {
     if (decoded.value) {
-      out.write(field_text(record.value, decoded.value));
-    } else if (record.value) {
-      out.write(*record.value);
+      out.write(field_text(record.value, decoded.value), "\n");
+    } else {
+      out.write(record.value ? *record.value : std::string_view(), "\n");
     }
-    out.write("\n");
   } else if (invocation.format == OutputFormat::kNames) {
     out.write(record.where.topic + "/" + std::to_string(record.where.partition) + "/" +
               std::to_string(record.offset) + "\n");
