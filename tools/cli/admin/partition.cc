@@ -24,9 +24,11 @@ void add_partition(Report& report, Table& table, const std::string& topic,
   report.document.push_back(std::move(document));
   report.names.push_back(name);
   table.add({name, partition.leader ? std::to_string(*partition.leader) : "-",
-             std::to_string(partition.term), std::to_string(partition.start),
-             std::to_string(partition.high_watermark), std::to_string(partition.end),
-             replicas_text(partition), human_bytes(partition.bytes)});
+             std::to_string(partition.term),
+             figure_text(partition, std::to_string(partition.start)),
+             figure_text(partition, std::to_string(partition.high_watermark)),
+             figure_text(partition, std::to_string(partition.end)), replicas_text(partition),
+             figure_text(partition, human_bytes(partition.bytes))});
 }
 
 Table new_table() {
@@ -128,7 +130,8 @@ Result<Exit> move(Invocation& invocation) {
   }
   const std::string state = wait ? "moved" : act ? "moving" : "planned";
   const std::string text = name_text(name) + "  " + std::to_string(from) + " -> " +
-                           std::to_string(to) + "  " + human_bytes(partition.bytes) + "  " + state;
+                           std::to_string(to) + "  " +
+                           figure_text(partition, human_bytes(partition.bytes)) + "  " + state;
   invocation.print({.document = {{"topic", name.topic},
                                  {"partition", name.partition},
                                  {"from", from},
@@ -243,6 +246,10 @@ Json partition_json(const client::PartitionDescription& partition) {
           {"bytes", partition.bytes},
           {"remote_bytes", partition.remote_bytes},
           {"local_start", partition.local_start}};
+}
+
+std::string figure_text(const client::PartitionDescription& partition, std::string figure) {
+  return partition.leader ? std::move(figure) : "-";
 }
 
 std::string replicas_text(const client::PartitionDescription& partition) {

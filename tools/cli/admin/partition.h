@@ -11,6 +11,8 @@ namespace strandlog::tools {
 
 Json partition_json(const client::PartitionDescription& partition);
 /// "1(behind) 2* 3": the leader is starred, what is not in sync says so.
+/// Only the leader knows offsets and sizes, so without one it gives "-".
+std::string figure_text(const client::PartitionDescription& partition, std::string figure);
 std::string replicas_text(const client::PartitionDescription& partition);
 
 struct PartitionName {

@@ -47,15 +47,16 @@ Report topic_report(const client::TopicDescription& topic) {
   if (is_tiered) titles.insert(titles.end(), {"LOCAL-START", "REMOTE-SIZE"});
   Table table(titles);
   for (const auto& partition : topic.partitions) {
-    std::vector<std::string> row({std::to_string(partition.partition),
-                                  partition.leader ? std::to_string(*partition.leader) : "none",
-                                  std::to_string(partition.term), std::to_string(partition.start),
-                                  std::to_string(partition.high_watermark),
-                                  std::to_string(partition.end), replicas_text(partition),
-                                  human_bytes(partition.bytes)});
+    std::vector<std::string> row(
+        {std::to_string(partition.partition),
+         partition.leader ? std::to_string(*partition.leader) : "none",
+         std::to_string(partition.term), figure_text(partition, std::to_string(partition.start)),
+         figure_text(partition, std::to_string(partition.high_watermark)),
+         figure_text(partition, std::to_string(partition.end)), replicas_text(partition),
+         figure_text(partition, human_bytes(partition.bytes))});
     if (is_tiered)
-      row.insert(row.end(),
-                 {std::to_string(partition.local_start), human_bytes(partition.remote_bytes)});
+      row.insert(row.end(), {figure_text(partition, std::to_string(partition.local_start)),
+                             figure_text(partition, human_bytes(partition.remote_bytes))});
     table.add(row);
   }
   report.table = "TOPIC " + topic.name + "\n" + settings_text(topic) + table.text();
