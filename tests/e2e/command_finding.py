@@ -139,6 +139,28 @@ def test_tombstones_reach_the_keys_of_another_client(k, ours, theirs):
     c.same([one["key"] for one in k.json("cat", ours, "--latest")], keys[:1])
 
 
+def test_the_table_has_each_key_once_after_partitions_were_added(k):
+    k.on_cluster("topic", "create", "grown", "-p", "2")
+    produce(k, "grown", b"".join(b"k%d:old\n" % key for key in range(20)), "-K", ":")
+    k.on_cluster("topic", "add-partitions", "grown", "-p", "3")
+    changes = b"".join(b"k%d:%s\n" % (key, b"new" if key < 10 else b"") for key in range(20))
+    produce(k, "grown", changes, "-K", ":", "--tombstone")
+    table = [(one["key"], one["value"]) for one in k.json("cat", "grown", "--latest")]
+    c.same(table, [(f"k{key}", "new") for key in range(10)])
+
+
+def test_tables_show_no_offsets_for_a_partition_without_a_leader():
+    with c.Cluster() as k:
+        k.on_cluster("topic", "create", "t", "-r", "1")
+        produce(k, "t", b"a\nb\n")
+        k.dev("kill", k.partitions("t")[0]["leader"])
+        c.wait_for("there is no leader", lambda: k.partitions("t")[0]["leader"] is None)
+        for words in (("topic", "describe", "t"), ("partition", "list", "--leaderless")):
+            table = k.on_cluster(*words).stdout.decode().splitlines()
+            (row,) = (line.split() for line in table if "offline" in line)
+            c.same(row[3:6] + row[-1:], ["-"] * 4, " ".join(row))
+
+
 def test_a_line_without_a_key_does_not_fail_its_neighbors(k):
     k.on_cluster("topic", "create", "table", "-c", "cleanup.policy=compact")
     c.require("line 3 is blank" in produce(k, "table", b"a:1\nb:2\n\n", "-K", ":"), "no warning")

@@ -299,8 +299,9 @@ std::vector<Command> consume_commands() {
   OptionTable cat_options = reading_options();
   cat_options.push_back({.name = "latest",
                          .type = OptionType::kBool,
-                         .help = "print the topic as a table: the last value of each key, without "
-                                 "deleted keys. It keeps these in memory"});
+                         .help =
+                             "print the topic as a table: the last value of each key, without "
+                             "deleted keys. It keeps all keys and their last values in memory"});
   return {
       {.path = "consume",
        .summary = "print the records of a topic, one value per line",

@@ -8,7 +8,8 @@
 
 namespace strandlog::tools {
 
-/// Keeps the last record of each key of each partition in memory.
+/// Keeps the last record of each key of each partition in memory. A key can lie in several, for
+/// example after partitions were added. Its newest record then counts.
 class LatestValues : public RangePrinter {
  public:
   using RangePrinter::RangePrinter;
@@ -21,15 +22,19 @@ class LatestValues : public RangePrinter {
 
  private:
   struct Latest {
-    std::string value;
+    std::string value;  ///< empty in a tombstone
     int64_t offset = 0;
     int64_t timestamp_ms = 0;
     std::optional<int64_t> append_time_ms;
     std::unique_ptr<std::vector<client::Header>> headers;  ///< null if there are none
+    bool is_tombstone = false;
+
+    bool is_older_than(const Latest& other) const;
   };
   client::ConsumedRecord take_first();
 
   std::string topic_;
+  uint64_t scattered_keys_ = 0;
   std::map<std::pair<std::string, int32_t>, Latest> records_;  ///< by key and partition
 };
 
