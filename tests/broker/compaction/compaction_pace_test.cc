@@ -1,3 +1,4 @@
+// How long a pass of compaction rests.
 #include "broker/compaction/compaction_pace.h"
 
 #include <gtest/gtest.h>
