@@ -183,7 +183,11 @@ void Compactor::run() {
 
   const Uid uid = pass_->uid();
   Replica* replica = context_.replicas.find(uid);
-  if (replica == nullptr || !pass_->awaits_commit(*replica))
+  if (replica == nullptr) {
+    end_pass();
+    return;
+  }
+  if (!pass_->awaits_commit(*replica))
     pace_.on_work_done(context_.turn.now, context_.replicas.do_clients_write());
   if (context_.turn.now < pace_.resume_at()) return;
   const auto rule = rule_for(replica);

@@ -1,6 +1,6 @@
 """One table of the features through their interfaces, each beside its peer or its physical limit.
 
-The kafka rows need a JDK, and the jars of tests/compat/clients/pom.xml in KAFKA_LIBS. The data goes to TMPDIR.
+The kafka rows need a JDK and the jars of tests/compat/clients/pom.xml in KAFKA_LIBS. The data goes to TMPDIR.
 """
 
 import argparse
