@@ -26,18 +26,22 @@ class WriteCosts {
     if (bytes < kMinThreshold) return;
     const double kept = kWindowBytes / (kWindowBytes + size);
     bytes_ = bytes_ * kept + size;
-    transfer_us_ = transfer_us_ * kept + std::max(us - (is_journal ? flush_us_ : 0), 1.0);
+    transfer_us_ = transfer_us_ * kept + std::max(us - (is_journal ? flush_us_ : direct_us()), 1.0);
   }
 
   uint64_t threshold() const {
     if (flush_us_ == 0 || bytes_ == 0) return kFirstThreshold;
-    const double even = bytes_ / transfer_us_ * (kFlushes * flush_us_ + kHandOffUs);
+    const double even = bytes_ / transfer_us_ * direct_us();
     return static_cast<uint64_t>(std::clamp<double>(even, kMinThreshold, kMaxThreshold));
   }
 
  private:
-  static constexpr double kFlushes = 2;      // a segment grows, so its metadata is flushed too
-  static constexpr double kHandOffUs = 100;  // to a disk thread and back
+  /// What a direct write takes whatever its size. If that counted as transfer time, small direct
+  /// writes would make the disk look slow, and so cause more of them.
+  double direct_us() const { return kFlushes * flush_us_ + kProcessorUs; }
+
+  static constexpr double kFlushes = 2;        // a segment grows, so its metadata is flushed too
+  static constexpr double kProcessorUs = 300;  // the hand-offs, and the file system's allocation
   static constexpr double kFlushDrift = 1.002;
   static constexpr double kWindowBytes = 32u << 20;
 

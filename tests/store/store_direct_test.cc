@@ -262,19 +262,22 @@ TEST_F(DirectWrite, ThatIsLostInJournalAndSegmentTruncatesTheLog) {
 TEST(WriteCosts, TheThresholdFollowsTheDiskInBothDirections) {
   WriteCosts costs;
   EXPECT_EQ(costs.threshold(), WriteCosts::kFirstThreshold);
-  const auto run = [&](DiskOp::Lane lane, uint64_t flush_us, uint64_t megabytes_per_second) {
+  const auto run = [&](DiskOp::Lane lane, uint64_t flush_us, uint64_t megabytes_per_second,
+                       uint64_t bytes = 1'000'000) {
     for (uint64_t i = 0; i < 3000; ++i) {
       costs.add(DiskOp::Lane::kJournal, 4096, flush_us * (1 + i % 20));  // most wait for others
-      const uint64_t flush = lane == DiskOp::Lane::kJournal ? flush_us : 0;
-      costs.add(lane, 1'000'000, flush + 1'000'000 / megabytes_per_second);
+      const uint64_t fixed_us = lane == DiskOp::Lane::kJournal ? flush_us : 2 * flush_us + 300;
+      costs.add(lane, bytes, fixed_us + bytes / megabytes_per_second);
       costs.add(DiskOp::Lane::kBackground, 1'000'000, 1'000'000);
     }
     return static_cast<double>(costs.threshold());
   };
 
-  EXPECT_NEAR(run(DiskOp::Lane::kJournal, 100, 2000), 600'000, 30'000);
-  EXPECT_NEAR(run(DiskOp::Lane::kJournal, 100, 125), 37'500, 2000) << "throttled";
-  EXPECT_NEAR(run(DiskOp::Lane::kDirect, 100, 2000), 600'000, 30'000);
+  EXPECT_NEAR(run(DiskOp::Lane::kJournal, 100, 2000), 1'000'000, 50'000);
+  EXPECT_NEAR(run(DiskOp::Lane::kJournal, 100, 125), 62'500, 3000) << "throttled";
+  EXPECT_NEAR(run(DiskOp::Lane::kDirect, 100, 2000), 1'000'000, 50'000);
+  EXPECT_NEAR(run(DiskOp::Lane::kDirect, 100, 2000, 100'000), 1'000'000, 50'000)
+      << "small writes do not make the disk look slow";
   EXPECT_NEAR(run(DiskOp::Lane::kDirect, 8000, 125), 2'000'000, 100'000) << "slow flushes";
 }
 
