@@ -55,6 +55,12 @@ def query_ends(partitions, seconds, pids, servers, topic):
                 times.append(time.monotonic() - began)
             return times
 
+        def has_leaders():
+            with contextlib.suppress(confluent_kafka.KafkaException):
+                return consumer.offsets_for_times(ends, c.DEADLINE)
+            return None
+
+        c.wait_for("the leaders of a new topic", has_leaders, quietly=True)
         ask_for(seconds)  # for Kafka's compiler
         with Meter(pids) as meter:
             times = ask_for(seconds)
