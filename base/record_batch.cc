@@ -233,6 +233,14 @@ Result<ByteView> unpack_records(const BatchHeader& header, ByteView batch,
 }
 
 // Everything but the CRC field, which covers what is written here.
+void visit_checked(const BatchHeader& header, ByteView unpacked, const RecordVisitor& visit) {
+  RecordView record;
+  int64_t delta = 0;
+  for (Cursor cursor(unpacked); read_record(cursor, header, record, delta);) {
+    if (!visit(record)) break;
+  }
+}
+
 void encode_header(const BatchHeader& h, uint8_t* p) {
   store_be<uint64_t>(p + kAtBaseOffset, h.base_offset.value);
   store_i32(p + kAtBatchLength, h.batch_length);
@@ -321,7 +329,7 @@ Result<BatchHeader> validate_batch(ByteView batch, size_t max_bytes) {
 
 Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
                                 size_t max_unpacked_bytes, const RecordRule& rule,
-                                RecordFindings* findings) {
+                                RecordFindings* findings, const RecordVisitor& visit) {
   ASSIGN(Codec codec, header.codec());
   ByteView records = batch.subspan(kBatchHeaderBytes);
   std::vector<uint8_t> unpacked;
@@ -332,6 +340,7 @@ Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
   RecordFindings own;
   RecordFindings& found = findings != nullptr ? *findings : own;
   ASSIGN(found.max_timestamp_ms, walk_records(header, records, nullptr, rule, &found));
+  if (found.bad.empty() && visit) visit_checked(header, records, visit);
   if (found.bad.empty()) return records.size();
   return corrupt("record " + std::to_string(found.bad.front().index) +
                  (found.bad.front().has_bad_timestamp
@@ -551,15 +560,11 @@ Result<std::vector<RecordView>> read_records(ByteView batch, size_t max_unpacked
 }
 
 Result<void> visit_records(ByteView batch, size_t max_unpacked_bytes, std::vector<uint8_t>& scratch,
-                           const std::function<bool(const RecordView&)>& visit) {
+                           const RecordVisitor& visit) {
   ASSIGN(BatchHeader header, decode_batch_header(batch));
   ASSIGN(ByteView unpacked, unpack_records(header, batch, max_unpacked_bytes, scratch));
   TRY(walk_records(header, unpacked, nullptr));
-  RecordView record;
-  int64_t delta = 0;
-  for (Cursor cursor(unpacked); read_record(cursor, header, record, delta);) {
-    if (!visit(record)) break;
-  }
+  visit_checked(header, unpacked, visit);
   return {};
 }
 

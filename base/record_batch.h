@@ -84,12 +84,17 @@ struct RecordFindings {
   bool has_null_key = false;
 };
 
+struct RecordView;
+using RecordVisitor = std::function<bool(const RecordView&)>;
+
 /// Checks that a reader can read every record of a batch that passed validate_batch(), with offset
 /// deltas 0, 1, 2, …, and that each follows the rule. Returns the size of the uncompressed records.
-/// kCorruptBatch, or kTooLarge when they unpack to more than `max_unpacked_bytes`.
+/// kCorruptBatch, or kTooLarge when they unpack to more than `max_unpacked_bytes`. The records of a
+/// valid batch then go to `visit`, as in visit_records().
 Result<size_t> validate_records(const BatchHeader& header, ByteView batch,
                                 size_t max_unpacked_bytes, const RecordRule& rule = {},
-                                RecordFindings* findings = nullptr);
+                                RecordFindings* findings = nullptr,
+                                const RecordVisitor& visit = {});
 
 /// Writes base offset and leader epoch, which the batch's CRC does not cover. Needs a whole header.
 /// A term beyond the field's 31 bits is stored as 2^31 - 1.
@@ -201,7 +206,7 @@ Result<std::vector<RecordView>> read_records(ByteView batch, size_t max_unpacked
 /// Checks a batch as read_records() does, and then calls `visit` for each record until it returns
 /// false. Apart from `scratch`, it needs no memory, however many records and headers there are.
 Result<void> visit_records(ByteView batch, size_t max_unpacked_bytes, std::vector<uint8_t>& scratch,
-                           const std::function<bool(const RecordView&)>& visit);
+                           const RecordVisitor& visit);
 
 /// Appends at most `limit` of a visited record's headers to `first`. Returns the number of all.
 size_t decode_headers(const RecordView& record, size_t limit, std::vector<HeaderView>& first);

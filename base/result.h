@@ -15,35 +15,36 @@ namespace strandlog {
 
 /// What kind of failure. The numbers travel on the wire and are never reused.
 enum class Code : uint16_t {
-  kInternal = 1,         ///< a bug of ours
-  kInvalidArgument = 2,  ///< the request can never succeed as it is
-  kNotFound = 3,         ///< no such topic, partition, broker, file
-  kOutOfRange = 4,       ///< an offset outside [start, end]
-  kNotLeader = 5,        ///< ask the leader named in the answer
-  kNoLeader = 6,         ///< none elected now; retry
-  kBusy = 7,             ///< a bound is hit; retry later
-  kTimeout = 8,          ///< the deadline passed; the effect is unknown
-  kUnreachable = 9,      ///< no broker answered
-  kCorruptBatch = 10,    ///< CRC, count or shape of a record batch is wrong
-  kTooLarge = 11,        ///< over a size limit
-  kUnsupported = 12,     ///< a version, codec or feature this build lacks
-  kConflict = 13,        ///< exists already, or state forbids it
-  kDiskFull = 14,        ///< writes are refused until space is freed
-  kIo = 15,              ///< the operating system said no
-  kCorruption = 16,      ///< stored bytes fail their checksum
-  kWrongIdentity = 17,   ///< another cluster, broker, store or format
-  kLocked = 18,          ///< another process holds the directory
-  kBlank = 19,           ///< the broker belongs to no cluster yet
-  kFaulty = 20,          ///< this replica is out of service
-  kClosed = 21,          ///< the object was closed
-  kStale = 22,           ///< an old term, epoch or session
-  kDenied = 23,          ///< not allowed for this principal
-  kInterrupted = 24,     ///< the user stopped it
-  kExpired = 25,         ///< an offset below the log's start: the record went by retention
-  kLost = 26,            ///< no copy is left of what was there
-  kOutOfSequence = 27,   ///< a producer's batch before this one is missing
-  kFenced = 28,          ///< its producer has written in a later epoch
-  kUnknownProducer = 29  ///< nothing is known here of its producer, any more
+  kInternal = 1,          ///< a bug of ours
+  kInvalidArgument = 2,   ///< the request can never succeed as it is
+  kNotFound = 3,          ///< no such topic, partition, broker, file
+  kOutOfRange = 4,        ///< an offset outside [start, end]
+  kNotLeader = 5,         ///< ask the leader named in the answer
+  kNoLeader = 6,          ///< none elected now; retry
+  kBusy = 7,              ///< a bound is hit; retry later
+  kTimeout = 8,           ///< the deadline passed; the effect is unknown
+  kUnreachable = 9,       ///< no broker answered
+  kCorruptBatch = 10,     ///< CRC, count or shape of a record batch is wrong
+  kTooLarge = 11,         ///< over a size limit
+  kUnsupported = 12,      ///< a version, codec or feature this build lacks
+  kConflict = 13,         ///< exists already, or state forbids it
+  kDiskFull = 14,         ///< writes are refused until space is freed
+  kIo = 15,               ///< the operating system said no
+  kCorruption = 16,       ///< stored bytes fail their checksum
+  kWrongIdentity = 17,    ///< another cluster, broker, store or format
+  kLocked = 18,           ///< another process holds the directory
+  kBlank = 19,            ///< the broker belongs to no cluster yet
+  kFaulty = 20,           ///< this replica is out of service
+  kClosed = 21,           ///< the object was closed
+  kStale = 22,            ///< an old term, epoch or session
+  kDenied = 23,           ///< not allowed for this principal
+  kInterrupted = 24,      ///< the user stopped it
+  kExpired = 25,          ///< an offset below the log's start: the record went by retention
+  kLost = 26,             ///< no copy is left of what was there
+  kOutOfSequence = 27,    ///< a producer's batch before this one is missing
+  kFenced = 28,           ///< its producer has written in a later epoch
+  kUnknownProducer = 29,  ///< nothing is known here of its producer, any more
+  kConditionFailed = 30   ///< a key's last offset is not the expected one; only inside a client
 };
 
 /// The stable lower-case name, as printed in `error[name]`.
@@ -107,6 +108,8 @@ constexpr std::string_view code_name(Code code) {
       return "fenced";
     case Code::kUnknownProducer:
       return "unknown-producer";
+    case Code::kConditionFailed:
+      return "condition-failed";
   }
   return "internal";
 }

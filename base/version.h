@@ -29,6 +29,8 @@ constexpr uint32_t kLevelDeletedTimes = 24;
 constexpr uint32_t kLevelTypedLinks = 24;
 /// A broker that supports it responds to wire::LeaderCheck, whatever the cluster's level is.
 constexpr uint32_t kLevelLeaderChecks = 24;
+/// A topic can have an index of keys.
+constexpr uint32_t kLevelKeyIndex = 24;
 constexpr uint32_t kSupportedFeatureLevel = 24;
 
 /// Ends each refusal of a cluster, peer or cap below kFloorFeatureLevel.

@@ -69,6 +69,7 @@ strandlog_library(broker
     catalog/dynamic_configs.cc
     catalog/ended_sessions.cc
     catalog/feature_level.cc
+    catalog/key_checks.cc
     catalog/leader_epochs.cc
     catalog/link_rows.cc
     catalog/link_tables.cc
@@ -104,6 +105,7 @@ strandlog_library(broker
     common/lifetimes.cc
     common/memory_budget.cc
     common/queue_settings.cc
+    common/record_keys.cc
     common/responder.cc
     common/tier_settings.cc
     common/topic_settings.cc
@@ -242,6 +244,20 @@ strandlog_library(broker
     log/fetch_sessions.cc
     log/gap_index.cc
     log/holes.cc
+    keys/key_context.cc
+    keys/key_head.cc
+    keys/key_index.cc
+    keys/key_indexer.cc
+    keys/key_indexer_work.cc
+    keys/key_indexes.cc
+    keys/key_judge.cc
+    keys/key_lookups.cc
+    keys/key_page.cc
+    keys/key_runs.cc
+    keys/key_scan.cc
+    keys/key_tail.cc
+    keys/key_view.cc
+    keys/partition_additions.cc
     log/partition_log.cc
     log/partition_log_counts.cc
     log/remote_cache.cc
@@ -259,6 +275,7 @@ strandlog_library(broker
     partition/list_offsets.cc
     partition/produce.cc
     partition/produce_in_sync.cc
+    partition/produce_keys.cc
     partition/produce_transactions.cc
     partition/record_counts.cc
     partition/retention.cc

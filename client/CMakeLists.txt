@@ -28,6 +28,8 @@ strandlog_library(client_core
     consumer_bounds.cc
     consumer_close.cc
     consumer_group.cc
+    key_reader.cc
+    keys/key_queries.cc
     lookup/coordinator.cc
     lookup/leader_plan.cc
     lookup/offset_lookup.cc
@@ -39,6 +41,7 @@ strandlog_library(client_core
     producer/partitioner.cc
     producer/producer_answers.cc
     producer/producer_core.cc
+    producer/producer_keys.cc
     producer/producer_numbers.cc
     producer/producer_split.cc
     producer/producer_topics.cc
@@ -50,6 +53,7 @@ strandlog_library(client_core
     queue_consumer.cc
     replay.cc
     replay/bound_finder.cc
+    replay/key_range_reader.cc
     replay/range_reader.cc
     replay/record_copier.cc
     replay/record_counting.cc

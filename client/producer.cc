@@ -55,6 +55,26 @@ Result<void> check_config(const ProducerConfig& config) {
           std::to_string(static_cast<int>(config.compression)));
 }
 
+Result<void> check_conditional(const ProducerConfig& config, int64_t last_offset,
+                               const std::vector<Record>& records) {
+  const auto needs = [](const std::string& what) {
+    return public_error(strandlog::Code::kInvalidArgument, "a conditional append needs " + what);
+  };
+  if (config.acks != Acks::kAll || !config.enable_idempotence || !config.transactional_id.empty())
+    return needs("acks=all and enable.idempotence, and no transactional.id");
+  if (last_offset < kNoRecord) return needs("an offset, or kNoRecord");
+  if (records.empty()) return needs("at least one record");
+  const Record& last = records.back();
+  if (!last.key || last.key->size() > wire::kMaxIndexedKeyBytes)
+    return needs("a key of at most " + std::to_string(wire::kMaxIndexedKeyBytes) + " bytes");
+  for (const Record& record : std::span(records).first(records.size() - 1)) {
+    if (record.topic != last.topic || record.key != last.key || record.partition != last.partition)
+      return needs("the same topic and key in all of its records");
+    if (record.id || id_header_of(record)) return needs("its message ID in its last record alone");
+  }
+  return {};
+}
+
 Error in_a_callback(const std::string& what) {
   return public_error(
       strandlog::Code::kInvalidArgument,
@@ -135,17 +155,22 @@ Result<void> Producer::Impl::enqueue(const Record& record, bool may_wait, Append
   }
 }
 
-Result<void> Producer::Impl::send(const Record& record, Callback done, bool may_wait) {
+Result<void> Producer::Impl::send(const Record& record, Callback done, bool may_wait,
+                                  const AppendIf* condition) {
   if (runtime().is_forked()) return forked_error();
   may_wait = may_wait && config_.max_block.count() > 0 && !runtime().on_own_thread();
   const int64_t wall_ms = record.timestamp_ms ? 0 : runtime().wall_ms();
   auto sent = enqueue(record, may_wait, [&](Time now, Error& refusal) {
     using enum Accumulator::Verdict;
+    if (record.id && (record.id->empty() || record.id->size() > wire::kMaxMessageIdBytes)) {
+      refusal = public_error(strandlog::Code::kInvalidArgument, "a message ID has 1 to 256 bytes");
+      return kRefused;
+    }
     if (!held_.contains(record.topic)) {  // otherwise it would overtake
-      const auto appended = accumulator_.append(now, wall_ms, record, done, refusal);
+      const auto appended = accumulator_.append(now, wall_ms, record, done, refusal, condition);
       if (may_wait || (appended != kUnknownTopic && appended != kUnknownPartition)) return appended;
     }
-    return hold(now, record, done, refusal);
+    return hold(now, record, done, refusal, condition);
   });
   if (sent.ok() || sent.error().code == Code::kBusy) return sent;
   // A transaction must not commit without the record.
@@ -153,6 +178,16 @@ Result<void> Producer::Impl::send(const Record& record, Callback done, bool may_
     if (phase_ == Phase::kOpen) phase_ = Phase::kMustAbort;
   });
   return sent;
+}
+
+Result<void> Producer::Impl::send_if(int64_t last_offset, std::vector<Record> records,
+                                     Callback done, bool may_wait) {
+  if (auto checked = check_conditional(config_, last_offset, records); !checked.ok())
+    return checked;
+  const Record last = std::move(records.back());
+  records.pop_back();
+  const AppendIf condition{last_offset, std::move(records)};
+  return send(last, std::move(done), may_wait, &condition);
 }
 
 Result<void> Producer::Impl::send_stored(Record& batch, std::vector<Callback>& done) {
@@ -280,9 +315,25 @@ Result<void> Producer::try_send(Record record, Callback done) {
   return impl_->send(record, std::move(done), false);
 }
 
-Result<Ack> Producer::send_sync(Record record) { return impl_->send_sync(record); }
+Result<Ack> Producer::send_sync(Record record) {
+  return impl_->await_outcome([&](Callback done) { return impl_->send(record, std::move(done)); });
+}
 
-Result<Ack> Producer::Impl::send_sync(const Record& record) {
+Result<void> Producer::send_if(int64_t last_offset, std::vector<Record> records, Callback done) {
+  return impl_->send_if(last_offset, std::move(records), std::move(done), true);
+}
+
+Result<void> Producer::try_send_if(int64_t last_offset, std::vector<Record> records,
+                                   Callback done) {
+  return impl_->send_if(last_offset, std::move(records), std::move(done), false);
+}
+
+Result<Ack> Producer::send_if_sync(int64_t last_offset, std::vector<Record> records) {
+  return impl_->await_outcome(
+      [&](Callback done) { return send_if(last_offset, std::move(records), std::move(done)); });
+}
+
+Result<Ack> Producer::Impl::await_outcome(const std::function<Result<void>(Callback)>& send) {
   if (runtime().on_own_thread()) return in_a_callback("send_sync()");
   struct Outcome {
     explicit Outcome(Turns* turns) : gate(turns) {}
@@ -290,7 +341,7 @@ Result<Ack> Producer::Impl::send_sync(const Record& record) {
     std::optional<Result<Ack>> result;
   };
   auto outcome = std::make_shared<Outcome>(runtime().turns());
-  auto sent = send(record, [outcome](Result<Ack> result) {
+  auto sent = send([outcome](Result<Ack> result) {
     outcome->gate.with([&] { outcome->result.emplace(std::move(result)); });
     outcome->gate.notify();
   });

@@ -7,16 +7,17 @@
 namespace strandlog::client {
 
 Accumulator::Verdict Producer::Impl::hold(Time now, const Record& record, Callback& done,
-                                          Error& refusal) {
+                                          Error& refusal, const AppendIf* condition) {
   using enum Accumulator::Verdict;
   if (record.topic.empty() || record.topic.size() > kLongestTopicName) {
     refusal = public_error(strandlog::Code::kInvalidArgument, "a topic's name has 1 to 249 bytes");
     return kRefused;
   }
-  if (const auto verdict = accumulator_.reserve(record, refusal); verdict != kGathered)
+  if (const auto verdict = accumulator_.reserve(record, refusal, condition); verdict != kGathered)
     return verdict;
   std::deque<Held>& waiting = held_[record.topic];
-  waiting.push_back({record, std::move(done), now, next_held_++});
+  waiting.push_back({record, std::move(done), now, next_held_++,
+                     condition != nullptr ? std::make_unique<AppendIf>(*condition) : nullptr});
   if (!record.timestamp_ms) waiting.back().record.timestamp_ms = runtime().wall_ms();
   return waiting.size() == 1 ? kOpenedOrClosed : kGathered;
 }
@@ -76,8 +77,8 @@ void Producer::Impl::release_held(
     for (Error ignored; held_.contains(topic); pop()) {
       Held& first = held_[topic].front();
       if (router_ == nullptr) return &first;
-      const auto verdict =
-          accumulator_.append_reserved(first.since, first.record, first.done, ignored);
+      const auto verdict = accumulator_.append_reserved(first.since, first.record, first.done,
+                                                        ignored, first.condition.get());
       if (verdict != kGathered && verdict != kOpenedOrClosed) return &first;
     }
     return nullptr;
@@ -88,7 +89,7 @@ void Producer::Impl::release_held(
     core_->note_failure(*error);
     if (const Callback done = std::exchange(held->done, {})) done(*error);
     gate_.with([&] {
-      accumulator_.fail_reserved(held->record);
+      accumulator_.fail_reserved(held->record, held->condition.get());
       pop();
     });
   }

@@ -19,10 +19,14 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
   }
   ~Impl() override;
 
-  Result<void> send(const Record& record, Callback done, bool may_wait = true);
+  Result<void> send(const Record& record, Callback done, bool may_wait = true,
+                    const AppendIf* condition = nullptr);
+  Result<void> send_if(int64_t last_offset, std::vector<Record> records, Callback done,
+                       bool may_wait);
   /// See Accumulator::append_stored(). It waits as send() does.
   Result<void> send_stored(Record& batch, std::vector<Callback>& done);
-  Result<Ack> send_sync(const Record& record);
+  /// Waits for the callback that it gives to `send`.
+  Result<Ack> await_outcome(const std::function<Result<void>(Callback)>& send);
   Result<void> flush(milliseconds patience);
   Result<Totals> close(milliseconds patience);
   std::map<TopicPartition, ProducerStatistics> statistics();
@@ -92,9 +96,11 @@ class STRANDLOG_HIDDEN Producer::Impl : public BatchSource {
     Callback done;
     Time since;
     uint64_t number = 0;
+    std::unique_ptr<const AppendIf> condition;
   };
   /// These two need the lock.
-  Accumulator::Verdict hold(Time now, const Record& record, Callback& done, Error& refusal);
+  Accumulator::Verdict hold(Time now, const Record& record, Callback& done, Error& refusal,
+                            const AppendIf* condition);
   bool holds_below(uint64_t number) const;
   void look_up_held_topics();
   void release_held(const std::string& topic,

@@ -30,6 +30,16 @@ Error error_of_gaps(const std::vector<ReplayGap>& gaps) {
                           (gaps.size() > 1 ? "; its receipt has more gaps" : ""));
 }
 
+ReplaySpec with_key_filter(ReplaySpec spec) {
+  if (spec.keys.empty()) return spec;
+  spec.filter = [keys = std::set(spec.keys.begin(), spec.keys.end()),
+                 filter = std::move(spec.filter)](const ConsumedRecord& record) -> Result<bool> {
+    if (!record.key || !keys.contains(*record.key)) return false;
+    return filter ? filter(record) : true;
+  };
+  return spec;
+}
+
 }  // namespace
 
 void RangeReader::ask_for_whole_batches(Consumer& consumer) {
@@ -46,7 +56,7 @@ class STRANDLOG_HIDDEN Replay::Impl {
   Impl(Client client, Runtime& runtime, milliseconds request_timeout, ReplaySpec spec)
       : client_(std::move(client)),
         runtime_(runtime),
-        spec_(std::move(spec)),
+        spec_(with_key_filter(std::move(spec))),
         context_{client_, runtime, spec_.consumer, spec_.wait_timeout},
         planner_(context_, spec_, request_timeout) {}
 

@@ -35,7 +35,9 @@ class FieldWriter {
   }
   /// A u32 length, then the bytes.
   FieldWriter& blob(ByteView value) {
-    number<uint32_t>(static_cast<uint32_t>(value.size()));
+    return number<uint32_t>(static_cast<uint32_t>(value.size())).raw(value);
+  }
+  FieldWriter& raw(ByteView value) {
     bytes_.insert(bytes_.end(), value.begin(), value.end());
     return *this;
   }
@@ -45,6 +47,8 @@ class FieldWriter {
     bytes_.push_back(static_cast<uint8_t>(value));
     return *this;
   }
+  size_t size() const { return bytes_.size(); }
+  void reserve(size_t bytes) { bytes_.reserve(bytes); }
   std::vector<uint8_t> take() { return std::move(bytes_); }
 
  private:
@@ -72,6 +76,7 @@ class FieldReader {
     return value;
   }
   ByteView blob() { return take(number<uint32_t>()); }
+  ByteView raw(size_t count) { return take(count); }
   uint64_t varint() {
     uint64_t value = 0;
     for (int shift = 0; shift < 64; shift += 7) {

@@ -28,6 +28,7 @@ strandlog_library(wire
     codec_answer.cc
     codec_catalog.cc
     codec_common.cc
+    keys/placement.cc
     codec_groups.cc
     codec_peer.cc
     codec_request.cc

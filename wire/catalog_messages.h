@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "wire/common_messages.h"
 #include "wire/detail/large_variant.h"
+#include "wire/keys/messages.h"
 #include "wire/link/state.h"
 #include "wire/security/messages.h"
 #include "wire/snapshot_part.h"
@@ -232,7 +233,7 @@ using CommandVariant =
                  CancelMove, WriteOff, SnapshotPart, SetFeatureLevel, SetLogStart, Reassign,
                  PauseBalancing, ChangeAccess, ChangeConfigs, ChangeDeletion, RestoreState,
                  PauseRepairs, GrowPartitions, BarReplica, InviteBroker, SetBrokerCount,
-                 ReportLifetimes, ChangeLink>;
+                 ReportLifetimes, ChangeLink, ReportKeyChecks>;
 using Command = LargeVariant<CommandVariant>;
 
 /// The topic that the command takes away from clients; null for other commands.
@@ -289,6 +290,7 @@ struct TopicRow {
   uint32_t wanted_replicas = 0;
   std::vector<FormerSubscription> former = {};
   int64_t deleted_ms = 0;
+  std::optional<KeyChecks> keys = {};
   bool operator==(const TopicRow&) const = default;
 };
 struct PartitionRow {

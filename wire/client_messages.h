@@ -20,6 +20,7 @@
 #include "wire/common_messages.h"
 #include "wire/detail/large_variant.h"
 #include "wire/group_messages.h"
+#include "wire/keys/messages.h"
 #include "wire/link/messages.h"
 #include "wire/queue/messages.h"
 #include "wire/security/messages.h"
@@ -74,6 +75,11 @@ struct ProduceRequest {
     /// Never encoded either. As in Kafka, a retry is known by its sequence numbers alone.
     bool may_encode_again = false;
     EarlierBatches earlier = EarlierBatches::kRequired;  ///< never encoded
+    /// Not 0: only the leader of this term takes the item. So it cannot be stored after a later
+    /// leader has refused its retry.
+    Term term = {};
+    bool needs_index = false;  ///< a topic without an index of keys refuses it
+    std::vector<AppendCondition> conditions = {};
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
@@ -348,20 +354,19 @@ struct ReportSizesRequest {
   bool operator==(const ReportSizesRequest&) const = default;
 };
 
-using RequestVariant =
-    std::variant<MetadataRequest, ProduceRequest, FetchRequest, ListOffsetsRequest,
-                 CreateTopicRequest, DeleteTopicRequest, DescribePartitionsRequest, StatusRequest,
-                 FoundRequest, AlterTopicRequest, TrimRequest, WantBrokerRequest,
-                 MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest, WriteOffRequest,
-                 ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
-                 DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
-                 SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest,
-                 AlterAccessRequest, DescribeAccessRequest, CompactRequest, TransactionRequest,
-                 WriteMarkersRequest, DescribeTransactionsRequest, ChangeConfigs,
-                 UndeleteTopicRequest, CountRecordsRequest, QueueFetchRequest, QueueOffsetsRequest,
-                 QueueHeartbeatRequest, AlterQueueRequest, DescribeQueuesRequest, BackupRequest,
-                 BackupStepRequest, LinkRequest, LinkStepRequest, RestoreState, RepairRequest,
-                 DescribeSettingsRequest, ListConnectionsRequest, AcceptTimeRequest, ChangeLink>;
+using RequestVariant = std::variant<
+    MetadataRequest, ProduceRequest, FetchRequest, ListOffsetsRequest, CreateTopicRequest,
+    DeleteTopicRequest, DescribePartitionsRequest, StatusRequest, FoundRequest, AlterTopicRequest,
+    TrimRequest, WantBrokerRequest, MoveReplicaRequest, CancelMoveRequest, TransferLeaderRequest,
+    WriteOffRequest, ProducerIdRequest, GroupHeartbeatRequest, CommitOffsetsRequest,
+    DescribeGroupsRequest, DeleteGroupRequest, EventsRequest, OffsetsForTimesRequest,
+    SetLogStartRequest, ReassignRequest, BalanceRequest, ReportSizesRequest, AlterAccessRequest,
+    DescribeAccessRequest, CompactRequest, TransactionRequest, WriteMarkersRequest,
+    DescribeTransactionsRequest, ChangeConfigs, UndeleteTopicRequest, CountRecordsRequest,
+    QueueFetchRequest, QueueOffsetsRequest, QueueHeartbeatRequest, AlterQueueRequest,
+    DescribeQueuesRequest, BackupRequest, BackupStepRequest, LinkRequest, LinkStepRequest,
+    RestoreState, RepairRequest, DescribeSettingsRequest, ListConnectionsRequest, AcceptTimeRequest,
+    ChangeLink, ReadKeysRequest, ReportKeyChecks>;
 using RequestBody = LargeVariant<RequestVariant>;
 
 struct Request {
@@ -438,7 +443,8 @@ struct MetadataAnswer {
     std::optional<WireError> error;
     std::map<std::string, std::string> settings;
     std::vector<Partition> partitions;
-    bool hides_settings = false;  ///< the user has no permission to see them
+    bool hides_settings = false;       ///< the user has no permission to see them
+    std::string key_partitioner = {};  ///< empty unless it has an index of keys
     bool operator==(const Topic&) const = default;
   };
   std::vector<Topic> topics;
@@ -463,6 +469,9 @@ struct ProduceAnswer {
     std::vector<Offset> offsets = {};
     /// Never encoded. With kCorruptBatch: the first of the records that the topic refuses.
     std::vector<BadRecord> bad_records = {};
+    /// With an error. `offsets` then has those of the stored batches.
+    std::optional<KeyRefusal> refusal = {};
+    Term term = {};  ///< the leader's, if the item has named another one
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
@@ -633,6 +642,7 @@ struct DescribePartitionsAnswer {
     Offset local_start = {};  ///< 0 without a remote log
     std::vector<Hold> holds = {};
     std::optional<QuarantinedLog> quarantined = {};
+    std::optional<uint64_t> indexed_to = {};  ///< while its index of keys is incomplete
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
@@ -752,7 +762,7 @@ using AnswerVariant =
                  BalanceAnswer, DescribeAccessAnswer, TransactionAnswer, DescribeTransactionsAnswer,
                  CountRecordsAnswer, QueueFetchAnswer, QueueOffsetsAnswer, QueueHeartbeatAnswer,
                  DescribeQueuesAnswer, BackupAnswer, BackupStepAnswer, LinkAnswer, LinkStepAnswer,
-                 DescribeSettingsAnswer, ListConnectionsAnswer>;
+                 DescribeSettingsAnswer, ListConnectionsAnswer, ReadKeysAnswer>;
 using AnswerBody = LargeVariant<AnswerVariant>;
 
 struct Answer {

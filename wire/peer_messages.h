@@ -291,6 +291,7 @@ struct PeerMessage {
   uint64_t commits_seen = 0;  ///< the last list of `to_boot` that followed without a gap
   std::optional<LifetimeReport> lifetimes = {};   ///< with `faulty`; version 0.5.0 sends none
   std::optional<ReadBackReport> read_backs = {};  ///< with `faulty`
+  std::vector<Uid> indexing = {};  ///< with `faulty`: replicas whose index of keys is incomplete
   /// To a seed, which responds on the same link with its `cluster`. Version 0.5.0 does not.
   bool asks_cluster = false;
   std::optional<LeaderCheck> check = {};  ///< only to a broker that supports kLevelLeaderChecks

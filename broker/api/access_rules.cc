@@ -49,6 +49,12 @@ class AccessRules {
   Result<void> check(wire::CountRecordsRequest& request) {
     return on_items<wire::CountRecordsAnswer>(Operation::kDescribe, request.items);
   }
+  Result<void> check(wire::ReadKeysRequest& request) {
+    return on_items<wire::ReadKeysAnswer>(Operation::kRead, request.items);
+  }
+  Result<void> check(const wire::ReportKeyChecks&) {
+    return Error{Code::kDenied, "only brokers can report on the keys of partitions"};
+  }
   Result<void> check(wire::DescribePartitionsRequest& request);
   Result<void> check(wire::TrimRequest& request) {
     return on_items<wire::TrimAnswer>(Operation::kDelete, request.items);

@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "broker/catalog/backup_rows.h"
 #include "broker/catalog/internal_replicas.h"
+#include "broker/catalog/key_checks.h"
 #include "broker/common/counters.h"
 #include "broker/common/topic_settings.h"
 #include "broker/controller/control_plane.h"
@@ -203,6 +204,7 @@ wire::MetadataAnswer::Topic Admin::describe(const CatalogTopic& topic) const {
   out.name = topic.name;
   out.id = topic.id;
   out.settings = topic.settings;
+  if (topic.keys) out.key_partitioner = partitioner_name(key_placement_of(topic).partitioner);
   for (uint32_t number = 0; number < topic.partitions.size(); ++number) {
     out.partitions.push_back(describe(number, topic.partitions[number]));
   }
@@ -276,6 +278,7 @@ wire::DescribePartitionsAnswer::Item Admin::describe(const wire::TopicPartition&
   item.remote_bytes = state.start.remote_bytes();
   if (state.start.has_remote()) item.local_start = state.start.offset;
   if (state.prefix) item.compacted_to = state.prefix->compacted_end();
+  if (here->is_indexing) item.indexed_to = here->indexed_to.value_or(item.start).value;
   item.open_transactions = oldest_open_transactions(state);
   for (const TrimGate::Hold& hold : replicas_.trim_gate().holds(here->spec.uid))
     item.holds.push_back({hold.name, std::max(hold.from, item.start)});

@@ -21,9 +21,10 @@ void AppendQueue::add_produce(const ReplyTo& to, wire::ProduceRequest request, T
                            : half + " bytes are waiting for the journal, which is the limit: retry";
     return produce_.refuse(to, request, frames, {Code::kBusy, std::move(text), {}, {}});
   }
+  IdProbers probers = produce_.probers_for(request);
   Backlog::Item item{to, deadline, std::move(request), {}, std::nullopt, frames};
   produce_bytes_ += item.bytes();
-  scans_.push(std::move(item));
+  scans_.push(std::move(item), std::move(probers));
   run();
 }
 

@@ -5,6 +5,7 @@
 
 #include "broker/api/topic_configs.h"
 #include "broker/catalog/backup_rows.h"
+#include "broker/catalog/key_checks.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/common/tier_settings.h"
 #include "broker/common/topic_config_table.h"
@@ -116,6 +117,7 @@ class SettingsView {
     const SettingMap own = topic != nullptr ? topic->settings : SettingMap();
     SettingMap new_own = own;
     TRY(apply(asked, topic, new_own, item.refused));
+    if (!has_key_index(own)) TRY(check_key_configs(catalog_, asked.topic, new_own));
     const DynamicConfigs before = defaults(is_topic);
     DynamicConfigs after = before;
     after.apply(change_);

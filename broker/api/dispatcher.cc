@@ -43,6 +43,7 @@ bool waits_for_recovery(const wire::RequestBody& body) {
 bool reaches_records(const wire::RequestBody& body) {
   return std::holds_alternative<wire::ProduceRequest>(body) ||
          std::holds_alternative<wire::FetchRequest>(body) ||
+         std::holds_alternative<wire::ReadKeysRequest>(body) ||
          std::holds_alternative<wire::QueueFetchRequest>(body);
 }
 
@@ -162,8 +163,10 @@ bool Dispatcher::apply_quota(PendingRequest& request) {
   const Traffic traffic = produce ? Traffic::kProduce : Traffic::kFetch;
   const Principal& principal = request.to.principal;
   Quotas& quotas = security_.quotas;
-  const auto limit =
-      produce || fetch_bytes ? quotas.bytes_per_second(principal, traffic) : std::nullopt;
+  const bool reads_keys = std::holds_alternative<wire::ReadKeysRequest>(request.body);
+  const auto limit = produce || fetch_bytes || reads_keys
+                         ? quotas.bytes_per_second(principal, traffic)
+                         : std::nullopt;
   if (!limit) return true;
   request.to.add_filter([&quotas, principal, traffic](PendingResponse& response) {
     if (!response.records.empty()) quotas.charge(principal, traffic, total_bytes(response.records));
@@ -298,6 +301,14 @@ void Dispatcher::route(const Call& call, const wire::CountRecordsRequest& reques
   partitions_.record_counts.handle(call.to, request, call.deadline_ms);
 }
 
+void Dispatcher::route(const Call& call, wire::ReadKeysRequest& request) {
+  partitions_.key_lookups.handle(call.to, std::move(request), turn_.now.plus_ms(call.deadline_ms));
+}
+
+void Dispatcher::route(const Call& call, const wire::ReportKeyChecks& request) {
+  cluster_.control.operate(call.to, request, call.deadline_ms);
+}
+
 void Dispatcher::route(const Call& call, const wire::TrimRequest& request) {
   wire::SetLogStartRequest starts = partitions_.retention.handle(call.to, request);
   if (!starts.items.empty()) cluster_.control.set_log_starts(std::move(starts));
@@ -308,7 +319,10 @@ void Dispatcher::route(const Call& call, const wire::CreateTopicRequest& request
 }
 
 void Dispatcher::route(const Call& call, const wire::AlterTopicRequest& request) {
-  cluster_.control.change_topic(call.to, request, call.deadline_ms);
+  partitions_.partition_additions.admit(call.to, request, call.deadline_ms,
+                                        [this, to = call.to, request, ms = call.deadline_ms] {
+                                          cluster_.control.change_topic(to, request, ms);
+                                        });
 }
 
 void Dispatcher::route(const Call& call, const wire::DeleteTopicRequest& request) {

@@ -78,6 +78,8 @@ class Dispatcher {
   void route(const Call& call, const wire::ListOffsetsRequest& request);
   void route(const Call& call, const wire::OffsetsForTimesRequest& request);
   void route(const Call& call, const wire::CountRecordsRequest& request);
+  void route(const Call& call, wire::ReadKeysRequest& request);
+  void route(const Call& call, const wire::ReportKeyChecks& request);
   void route(const Call& call, const wire::SetLogStartRequest& request);
   void route(const Call& call, const wire::ProducerIdRequest& request);
   void route(const Call& call, const wire::TrimRequest& request);

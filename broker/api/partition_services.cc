@@ -9,14 +9,18 @@ namespace strandlog::broker {
 PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& space,
                                      Worker* worker, JobPool* pool, store::ObjectStore* objects)
     : producer_ids(context.self, context.catalog),
-      produce(context.config, producer_ids, context.turn, context.store, context.replicas,
-              context.catalog, context.locator, context.health, context.metrics,
-              context.reporter.conditions()),
-      appends(context.config, context.turn, context.broker_state, context.store, context.replicas,
-              context.metrics, produce, pool),
       remote(context, objects),
       log(context.config, context.turn, context.store, context.replicas, context.catalog,
           context.health, &remote),
+      key_context(context, log, pool),
+      keys(key_context, space),
+      key_lookups(key_context, keys),
+      partition_additions(context.router),
+      produce(context.config, producer_ids, context.turn, context.store, context.replicas,
+              context.catalog, context.locator, context.health, context.metrics,
+              context.reporter.conditions(), &keys),
+      appends(context.config, context.turn, context.broker_state, context.store, context.replicas,
+              context.metrics, produce, pool),
       fetch(context.config, context.turn, context.store, context.replicas, context.locator, log,
             context.metrics,
             [&catalog = context.catalog](const EntryView& entry) {
@@ -49,6 +53,7 @@ void PartitionServices::on_read(const store::ReadDone& event) {
   compactor.on_read(event);
   retention.on_read(event);
   queues->on_read(event);
+  key_context.on_read(event);
 }
 
 void PartitionServices::tick() {
@@ -58,6 +63,7 @@ void PartitionServices::tick() {
   remote.sizes.tick();
   eraser.tick();
   queues->tick();
+  keys.tick();
 }
 
 void PartitionServices::poll() { retention.tick(); }
@@ -65,6 +71,7 @@ void PartitionServices::poll() { retention.tick(); }
 void PartitionServices::on_event(const ReplicaEvent& event, const Replica* replica) {
   using Kind = ReplicaEvent::Kind;
   queues->on_event(event, replica);
+  keys.on_event(event);
   // kLostLeadership reaches whoever still waits at a former leader.
   const bool leads = replica && replica->leads();
   switch (event.kind) {
@@ -91,6 +98,7 @@ void PartitionServices::on_event(const ReplicaEvent& event, const Replica* repli
       fetch.on_read_index(event.read);
       list_offsets.on_read_index(event.read);
       produce.on_read_index(event.read);
+      key_context.on_read_index(event.read);
       break;
   }
 }
@@ -108,9 +116,14 @@ void PartitionServices::resume() {
     fetch.advanced(uid);
     list_offsets.on_download(uid);
     time_lookups.on_download(uid);
+    key_context.on_download(uid);
   }
   fetch.run();
   queues->resume();
+  key_context.resume();
+  keys.resume();
+  key_lookups.respond();
+  partition_additions.resume();
 }
 
 void PartitionServices::expire() {
@@ -125,7 +138,8 @@ Time PartitionServices::next_deadline() const {
       remote.cache.is_ready())
     return Time{};
   return std::min({produce.next_deadline(), fetch.next_deadline(), list_offsets.next_deadline(),
-                   compactor.next_deadline(), queues->next_deadline()});
+                   compactor.next_deadline(), queues->next_deadline(), keys.next_deadline(),
+                   key_context.next_deadline()});
 }
 
 }  // namespace strandlog::broker

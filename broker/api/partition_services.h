@@ -3,6 +3,8 @@
 
 #include "broker/api/append_queue.h"
 #include "broker/compaction/compactor.h"
+#include "broker/keys/key_lookups.h"
+#include "broker/keys/partition_additions.h"
 #include "broker/log/remote_reader.h"
 #include "broker/partition/deletion_times.h"
 #include "broker/partition/fetch.h"
@@ -34,10 +36,14 @@ struct PartitionServices : Service {
   Time next_deadline() const override;
 
   ProducerIds producer_ids;
-  Produce produce;
-  AppendQueue appends;
   RemoteReader remote;
   PartitionLog log;
+  KeyContext key_context;
+  KeyIndexes keys;
+  KeyLookups key_lookups;
+  PartitionAdditions partition_additions;
+  Produce produce;
+  AppendQueue appends;
   Fetch fetch;
   ListOffsets list_offsets;
   TimeIndex time_index;

@@ -102,6 +102,13 @@ constexpr RequestTraits traits_of(const wire::ListConnectionsRequest*) {
 constexpr RequestTraits traits_of(const wire::CountRecordsRequest*) {
   return {"CountRecords", Needs::kCluster, Audit::kNone, kAnyClient};
 }
+constexpr RequestTraits traits_of(const wire::ReadKeysRequest*) {
+  return {"ReadKeys", Needs::kCluster, Audit::kNone, kAnyClient};
+}
+constexpr RequestTraits traits_of(const wire::ReportKeyChecks*) {
+  return {"ReportKeyChecks", Needs::kCluster, Audit::kNone,
+          "only brokers can report on the keys of partitions"};
+}
 constexpr RequestTraits traits_of(const wire::OffsetsForTimesRequest*) {
   return {"OffsetsForTimes", Needs::kCluster, Audit::kNone, kAnyClient};
 }

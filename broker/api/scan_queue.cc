@@ -7,15 +7,15 @@
 
 namespace strandlog::broker {
 
-void ScanQueue::push(Backlog::Item request) {
+void ScanQueue::push(Backlog::Item request, IdProbers probers) {
   std::shared_ptr<Job> job;
-  if (pool_ != nullptr && config_.validates_compressed &&
-      scan_cost(request.frames) >= config_.min_job_cost) {
+  if (pool_ != nullptr && (config_.validates_compressed || !probers.empty()) &&
+      scan_cost(request.frames, probers) >= config_.min_job_cost) {
     job = std::make_shared<Job>();
     // Together, the threads hold no more memory than one request may.
     const size_t limit = max_unpacked_request_bytes(config_) / std::max(config_.worker_threads, 1U);
-    pool_->submit([job, frames = request.frames, limit] {
-      job->scans = scan_batches(frames, limit);
+    pool_->submit([job, frames = request.frames, limit, probers = std::move(probers)] {
+      job->scans = scan_batches(frames, limit, probers);
       job->is_done = true;
     });
   }

@@ -20,7 +20,7 @@ class ScanQueue {
   ScanQueue(const BrokerConfig& config, JobPool* pool) : config_(config), pool_(pool) {}
 
   /// The caller limits bytes().
-  void push(Backlog::Item request);
+  void push(Backlog::Item request, IdProbers probers = {});
   bool is_ready() const {
     return !waiting_.empty() && (!waiting_.front().job || waiting_.front().job->is_done);
   }

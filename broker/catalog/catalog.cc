@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "broker/catalog/key_checks.h"
 #include "broker/catalog/old_link_rows.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/kafka_names.h"
@@ -107,8 +108,8 @@ void Catalog::apply(Index index, const wire::catalog::Command& command) {
       link != nullptr && std::holds_alternative<transition::SetCut>(link->transition);
   if (!is_cut && !is_command<CreateTopic, ReplicaCreated, RestartCreation, SnapshotPart>(command)) {
     serving_version_ = index;
-    if (!is_command<AlterTopic, SetLogStart, MoveReplica, wire::GroupMembers, ReplicaDestroyed>(
-            command))
+    if (!is_command<AlterTopic, SetLogStart, MoveReplica, wire::GroupMembers, ReplicaDestroyed,
+                    wire::ReportKeyChecks>(command))
       shared_version_ = index;
   }
   std::visit([this](const auto& one) { apply_one(one); }, command);
@@ -230,6 +231,7 @@ void Catalog::apply_one(const wire::catalog::CreateTopic& command) {
   raise_epoch_base(topic, command.epoch_base);
   changes_.topics.insert(command.topic);
   add_partitions(topic, command.partitions);
+  begin_key_checks(topic, applied_, true);
   by_name_[command.name] = command.topic;
   topics_.emplace(command.topic, std::move(topic));
 }
@@ -252,10 +254,12 @@ void Catalog::apply_one(const wire::catalog::AlterTopic& command) {
   CatalogTopic& topic = found->second;
   bool is_next = command.partitions.empty() || command.first == topic.partitions.size();
   if (!is_next || !have_fresh_numbers(command.partitions)) return;  // the proposer plans again
+  const KeyBasis before = KeyBasis::of(topic);
   for (const std::string& name : command.unset) topic.settings.erase(name);
   for (const auto& [name, value] : command.set) topic.settings[name] = value;
   release_retention(topic, command);
   add_partitions(topic, command.partitions);
+  if (KeyBasis::of(topic) != before) begin_key_checks(topic, applied_, false);
   changes_.topics.insert(command.topic);
 }
 

@@ -103,7 +103,8 @@ struct CatalogTopic {
   /// The cluster was too small for these when it created or restored the topic. 0: it has them.
   uint32_t wanted_replicas = 0;
   std::vector<wire::FormerSubscription> former = {};
-  int64_t deleted_ms = 0;  ///< of its `deletion`; 0 if that was below level 24
+  int64_t deleted_ms = 0;                    ///< of its `deletion`; 0 if that was below level 24
+  std::optional<wire::KeyChecks> keys = {};  ///< set exactly while it has key.index=true
   bool operator==(const CatalogTopic&) const = default;
 };
 
@@ -337,6 +338,7 @@ class Catalog {
   void apply_one(const wire::catalog::SetBrokerCount& command);
   void apply_one(const wire::catalog::ReportLifetimes& command);
   void apply_one(const wire::ChangeLink& command);
+  void apply_one(const wire::ReportKeyChecks& command);
   void apply_link_row(const wire::ChangeConfigs& command);
   void migrate_link_rows();
   /// `restated` has the bits of the settings that a broker has just given a new value. No other one

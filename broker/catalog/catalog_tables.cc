@@ -125,7 +125,8 @@ class Reader {
                                 row.epoch_base,
                                 row.wanted_replicas,
                                 std::move(row.former),
-                                row.deleted_ms};
+                                row.deleted_ms,
+                                std::move(row.keys)};
   }
   void operator()(wire::catalog::PartitionRow row) {
     CatalogPartition partition{row.group,
@@ -404,10 +405,10 @@ store::StateBatch CatalogTables::batch_of(const Catalog& catalog,
   }
   for (const TopicId& id : changes.topics) {
     if (const CatalogTopic* topic = catalog.stored_topic(id)) {
-      put(wire::catalog::TopicRow{id, topic->name, topic->settings,
-                                  static_cast<uint32_t>(topic->partitions.size()),
-                                  topic->created_ms, topic->deletion, topic->epoch_base,
-                                  topic->wanted_replicas, topic->former, topic->deleted_ms});
+      put(wire::catalog::TopicRow{
+          id, topic->name, topic->settings, static_cast<uint32_t>(topic->partitions.size()),
+          topic->created_ms, topic->deletion, topic->epoch_base, topic->wanted_replicas,
+          topic->former, topic->deleted_ms, topic->keys});
     } else {
       batch.erase(topic_key(id));
     }

@@ -50,6 +50,8 @@ Result<void> LeaderTransfers::begin(Replica& replica, const wire::TransferLeader
     return Error{Code::kConflict,
                  name_of(request.to) + (is_well ? " is drained" : " has a corrupt replica")};
   }
+  if (health_.is_indexing(*heir))
+    return Error{Code::kBusy, name_of(request.to) + " is still indexing the partition's keys"};
   if (request.is_balancing && health_.disks().is_slow(request.to))
     return Error{Code::kBusy, name_of(request.to) + " has a slow disk"};
   if (request.is_balancing &&

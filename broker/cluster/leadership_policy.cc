@@ -10,11 +10,23 @@ constexpr int64_t kHearOthersMs = 1000;
 
 // A broker that stops, or that an operator drains, leads nothing that another one could lead.
 void LeadershipPolicy::hand_over() {
-  replicas_.hand_over([this](const raft::Member& heir) {
+  const auto may_lead = [this](const raft::Member& heir) {
     bool is_here = heir.broker == self_.address.broker;
     return !is_here && is_well(heir) && !health_.links().is_stopping(heir.broker) &&
            (broker_state_.is_stopping || is_active(heir.broker));
-  });
+  };
+  for (const auto& [uid, led] : replicas_.all()) {
+    if (!led.leads()) continue;
+    const auto is_ready = [&](const raft::Member& member) {
+      return may_lead(member) && !health_.is_indexing(member) && replicas_.alive(member.broker);
+    };
+    // If no follower has a complete index of keys, an election after the stop would be no better.
+    const bool takes_any =
+        broker_state_.is_stopping && std::ranges::none_of(led.group->membership().voters, is_ready);
+    replicas_.hand_over(*replicas_.find(uid), [&](const raft::Member& member) {
+      return takes_any ? may_lead(member) : is_ready(member);
+    });
+  }
 }
 
 // Nothing is written while a transfer is under way: an heir that cannot lead must not be tried

@@ -74,6 +74,12 @@ constexpr EventKind kEntriesMended{
     "corrupt entries were repaired from another replica or from the journal"};
 constexpr EventKind kHeaderDamaged{"header-damaged", LogLevel::kWarn,
                                    "a segment header was corrupt: rewriting it"};
+constexpr EventKind kMessageIdsDeleted{
+    "message-ids-deleted", LogLevel::kWarn,
+    "records were deleted within message.id.window.ms: their message IDs can be stored again"};
+constexpr EventKind kMisplacedKeyRefused{
+    "misplaced-key-refused", LogLevel::kWarn,
+    "a producer does not place its keys as the topic's key.partitioner says"};
 constexpr EventKind kJournalFileGone{
     "journal-file-gone", LogLevel::kError,
     "a journal file was deleted or truncated: rewriting its contents from memory"};

@@ -82,6 +82,7 @@ constexpr KafkaErrors kafka_errors_of(Code code) {
               kRequestTimedOut,     kNotCoordinator,      kNotCoordinator};
     // Another broker, or a later attempt, may succeed.
     case Code::kInternal:
+    case Code::kConditionFailed:
     case Code::kUnreachable:
     case Code::kIo:
     case Code::kCorruption:

@@ -33,7 +33,8 @@ using enum TopicConfig::Type;
 
 /// The topic configs of Kafka 4.4 with its ranges, in the order of their names.
 inline constexpr TopicConfig kRows[] = {
-    // Kafka lacks accepted.corruption, archive.enable, deletion.protection, link.* and restore.id.
+    // Kafka lacks accepted.corruption, archive.enable, deletion.protection, key.*, link.*,
+    // message.id.window.ms and restore.id.
     {.name = "accepted.corruption",
      .type = kReplicas,
      .values = "*, or a list of PARTITION:OFFSET"},
@@ -105,6 +106,9 @@ inline constexpr TopicConfig kRows[] = {
      .has_effect = false,
      .min = INT32_MIN,
      .max = INT32_MAX},
+    {.name = "key.expiry.allowed", .type = kBoolean, .values = "true or false"},
+    {.name = "key.index", .type = kBoolean, .values = "true or false"},
+    {.name = "key.partitioner", .type = kChoice, .values = "murmur2, crc32 or fnv1a"},
     {.name = "leader.replication.throttled.replicas",
      .type = kReplicas,
      .values = "*, or a list of PARTITION:BROKER"},
@@ -139,6 +143,7 @@ inline constexpr TopicConfig kRows[] = {
      .broker_fallback =
          [](const BrokerConfig& broker) { return int64_t{broker.max_message_bytes}; },
      .synonym = "message.max.bytes"},
+    {.name = "message.id.window.ms", .min = 1, .max = int64_t{1} << 50},
     {.name = "message.timestamp.after.max.ms",
      .fallback = "3600000",
      .synonym = "log.message.timestamp.after.max.ms"},

@@ -70,6 +70,7 @@ std::optional<CompactionRule> Compactor::rule_for(const Replica* replica) const 
                                                      : replica->deleted_below;
   const ExpiryRule expiry = context_.replicas.trim_gate().expiry_rule(*replica);
   if (expiry.is_paused) rule.policy.delete_retention_ms = INT64_MAX;
+  rule.policy.min_lag_ms = std::max(rule.policy.min_lag_ms, expiry.compaction_lag_ms);
   rule.retention_ms = expiry.ms;
   rule.retention_bytes = expiry.bytes;
   rule.ages_below = expiry.ages_below;

@@ -5,6 +5,7 @@
 
 #include "broker/catalog/feature_level.h"
 #include "broker/catalog/internal_replicas.h"
+#include "broker/catalog/key_checks.h"
 #include "broker/catalog/old_link_rows.h"
 #include "broker/catalog/row_classes.h"
 #include "broker/controller/access_changes.h"
@@ -291,6 +292,13 @@ OperatorRequests::Planned OperatorRequests::plan_for(
   TRY(check_access_change(catalog_.access(), *config_.security.keys, request.change));
   if (request.change == wire::ChangeAccess{}) return {std::nullopt};
   return {request.change};
+}
+
+OperatorRequests::Planned OperatorRequests::plan_for(const wire::ReportKeyChecks& request) const {
+  wire::ReportKeyChecks command = request;
+  std::erase_if(command.items, [this](const auto& item) { return !is_news(catalog_, item); });
+  if (command.items.empty()) return {std::nullopt};
+  return {std::move(command)};
 }
 
 OperatorRequests::Planned OperatorRequests::plan_for(const wire::ChangeConfigs& request) const {

@@ -62,6 +62,7 @@ class OperatorRequests {
   Planned plan_for(const wire::AlterAccessRequest& request) const;
   Planned plan_for(const wire::ChangeConfigs& request) const;
   Planned plan_for(const wire::RestoreState& request) const;
+  Planned plan_for(const wire::ReportKeyChecks& request) const;
   /// Below feature level 24, it proposes all rows but the last itself.
   Planned plan_for(const wire::ChangeLink& request);
   /// For a manual change now.

@@ -6,6 +6,7 @@
 #include "broker/catalog/backup_rows.h"
 #include "broker/catalog/feature_level.h"
 #include "broker/catalog/internal_replicas.h"
+#include "broker/catalog/key_checks.h"
 #include "broker/catalog/leader_epochs.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/common/accepted_corruption.h"
@@ -209,6 +210,7 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::CreateTopicReques
   if (!request.settings.contains(kRestoreId))
     TRY(check_tier_change({}, catalog_.configs().with_defaults(request.settings, config_.id),
                           config_));
+  TRY(check_key_configs(catalog_, request.name, request.settings));
   if (catalog_.topic_named(request.name)) {
     return Error{Code::kConflict, "topic \"" + request.name + "\" already exists"};
   }
@@ -248,6 +250,7 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::AlterTopicRequest
   if (changed != topic->settings && std::ranges::count(request.unset, kRestoreId) == 0)
     TRY(check_tier_change(topic->settings, catalog_.configs().with_defaults(changed, config_.id),
                           config_));
+  if (!topic->keys) TRY(check_key_configs(catalog_, request.name, changed));
   auto present = static_cast<uint32_t>(topic->partitions.size());
   wire::catalog::AlterTopic command{topic->id, request.set, request.unset, present, {}};
   if (request.partitions != 0 && request.partitions < present) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/catalog/key_checks.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/broker_settings.h"
 #include "broker/common/dynamic_config_table.h"
@@ -75,7 +76,8 @@ Result<void> check_queue_change(const Catalog& catalog, const wire::ChangeConfig
   if (target != change.set.end() &&
       std::ranges::count(topics_of_queue(catalog, change.entity.name), target->second) > 0)
     return Error{Code::kInvalidArgument, "a queue cannot read its own dead-letter topic"};
-  return {};
+  if (target == change.set.end()) return {};
+  return check_takes_dead_letters(catalog.topic_named(target->second));
 }
 
 Result<void> check_decodes(const wire::ChangeConfigs& change) {

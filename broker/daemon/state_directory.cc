@@ -24,6 +24,7 @@ Result<StateDirectory> StateDirectory::open(const std::string& path, Clock& cloc
   }
   if (opened.error().code == Code::kLocked) return opened.error();
   state.store_ = std::make_unique<store::MemoryStateStore>();
+  state.store_->note_abandoned(opened.error());
   state.failure_ = opened.error().text;
   return state;
 }

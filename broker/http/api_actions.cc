@@ -7,7 +7,7 @@
 #include "broker/http/api.h"
 #include "broker/http/body.h"
 #include "broker/operations/group_operations.h"
-#include "wire/kafka/key_hash.h"
+#include "wire/keys/placement.h"
 
 namespace strandlog::http {
 namespace {
@@ -82,10 +82,16 @@ Result<Json> post_record(ClusterReader& cluster, const std::string& topic,
   BatchBuilder builder;
   TRY(builder.add(record));
   ASSIGN(auto batch, builder.build(Codec::kNone));
-  const int64_t hash =
-      key ? wire::key_hash(key->data(), key->size()) & INT32_MAX : record.timestamp_ms;
+  const std::string& partitioner = metadata.topics.front().key_partitioner;
+  std::optional<std::string> placing = key;
+  for (const auto& [name, data] : headers) {
+    if (!key && !partitioner.empty() && name == wire::kMessageIdHeader) placing = data;
+  }
+  const wire::KeyPlacement placement{wire::partitioner_named(partitioner),
+                                     static_cast<uint32_t>(partitions.size())};
+  const int64_t place = placing ? placement.partition_of(*placing) : record.timestamp_ms;
   const auto& partition =
-      partitions[static_cast<size_t>(chosen.value_or(hash)) % partitions.size()];
+      partitions[static_cast<size_t>(chosen.value_or(place)) % partitions.size()];
   const wire::TopicPartition where{metadata.topics.front().id, partition.partition};
   broker::Router::Call call{{}, wire::ProduceRequest{.items = {{where, 1, wire::kNoAttempt}}}};
   call.frames = {Bytes::take(std::move(batch))};

@@ -32,9 +32,33 @@ bool RecordFilter::matches(ShownRecord& shown) const {
   });
 }
 
+void RecordSearch::skip_other_keys(SearchRange& range) {
+  if (index_keys_.empty()) return;
+  const wire::KeyPlacement placement{wire::partitioner_named(topic_.key_partitioner),
+                                     static_cast<uint32_t>(topic_.partitions.size())};
+  wire::ReadKeysRequest request;
+  for (const std::string& key : index_keys_) {
+    const uint32_t partition = placement.partition_of(key);
+    // One lookup in any case, because it fails if the topic has misplaced keys.
+    if (partition == range.partition || (request.items.empty() && !has_asked_index_))
+      request.items.push_back({{topic_.id, partition}, key, 0, {}, Offset{range.to}, true});
+  }
+  has_asked_index_ = true;
+  uint64_t end = range.from;
+  for (const auto& item : cluster_.ask_leaders<wire::ReadKeysAnswer>(std::move(request), false)) {
+    if (item.error || item.is_deferred) return index_keys_.clear();
+    if (item.where.partition == range.partition && item.last_offset != wire::kAbsentKey)
+      end = std::max(end, item.last_offset.value + 1);
+  }
+  constexpr uint64_t kWindowAfterSkip = 16;
+  if (std::exchange(range.to, end) > end + range.window) range.window = kWindowAfterSkip;
+}
+
 // A window that takes too long or has too many matches is dropped, and the next is smaller.
 Result<void> RecordSearch::read_window(Partition& partition) {
   SearchRange& range = partition.unread;
+  skip_other_keys(range);
+  if (range.from >= range.to) return {};
   const Offset first{range.to - std::min(range.window, range.to - range.from)}, end{range.to};
   std::deque<Match> matches;
   std::optional<int64_t> oldest_ms;

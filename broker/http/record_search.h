@@ -68,6 +68,8 @@ class RecordSearch {
     bool is_done() const { return matches.empty() && unread.from >= unread.to; }
   };
 
+  /// Ends the range after its last record with the filter's key, if the topic's index knows that.
+  void skip_other_keys(SearchRange& range);
   Result<void> read_window(Partition& partition);
 
   ClusterReader& cluster_;
@@ -75,6 +77,11 @@ class RecordSearch {
   const Metadata::Topic& topic_;
   const RecordFilter filter_;
   const size_t limit_;
+  /// Empty if the search scans. The index has no decoded keys.
+  std::vector<std::string> index_keys_ = filter_.key && !decoder_ && !topic_.key_partitioner.empty()
+                                             ? filter_.key->index_keys()
+                                             : std::vector<std::string>();
+  bool has_asked_index_ = false;
   size_t held_bytes_ = 0;
   Step step_;
 };

@@ -6,10 +6,12 @@
 #include "base/endian.h"
 #include "base/mutant.h"
 #include "base/record_batch.h"
+#include "broker/catalog/key_checks.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/common/counters.h"
 #include "broker/common/memory_budget.h"
 #include "broker/common/topic_settings.h"
+#include "broker/keys/key_indexes.h"
 #include "broker/log/offset_jump.h"
 #include "store/terms.h"
 
@@ -179,6 +181,7 @@ Result<std::vector<Produce::Batch>> Produce::batches_of(const Replica& replica,
     rule.max_bytes = max_message_bytes_of(settings).value_or(config_.max_message_bytes);
     rule.records = record_rule_of(settings, turn_.wall_ms, item.may_encode_again);
     rule.uses_append_time = uses_log_append_time(settings);
+    if (topic->keys) rule.placement = key_placement_of(*topic);
   }
   rule.max_bytes = std::min<size_t>(rule.max_bytes, kMaxBatchBytes);
   std::vector<Batch> batches;
@@ -195,6 +198,7 @@ Result<void> Produce::prepare(const Replica& replica, const BatchHeader& header,
       (header.attributes & BatchHeader::kLogAppendTime) != 0)
     return Error{Code::kCorruptBatch, "only the broker can mark a batch as LogAppendTime"};
   ASSIGN(int64_t timestamp_ms, check_records(header, batch.bytes, rule.records));
+  if (rule.placement) TRY(take_keys(replica, *rule.placement, batch));
   if (rule.uses_append_time) {
     timestamp_ms = std::max(turn_.append_ms(), replica.stored->last_append_time_ms);
   } else if (timestamp_ms == header.max_timestamp_ms) {
@@ -296,8 +300,10 @@ Result<void> Produce::append_item(const wire::ProduceRequest::Item& item,
     TRY(replicas_.room_for_more(replica));
     TRY(jump_to_min_offset(catalog_, replicas_, replica));
   }
+  ASSIGN(const size_t end, judge_keys(item, batches, written, accepted));
+  KeyIndexer* indexer = written < end && batches[written].keys ? keys_->follow(replica) : nullptr;
   bool is_begun = false;
-  for (size_t i = written; i < batches.size(); ++i) {
+  for (size_t i = written; i < end; ++i) {
     const Batch& batch = batches[i];
     bool is_believed = is_mutant(Mutant::kRetentionByRecordTime);
     auto header = replicas_.propose(replica, EntryKind::kData, batch.records, batch.bytes,
@@ -313,13 +319,17 @@ Result<void> Produce::append_item(const wire::ProduceRequest::Item& item,
     accepted.last = header->index;
     accepted.append_time_ms = header->append_time_ms;
     records_total_ += batch.records;
+    bytes_total_ += batch.bytes.size() + kEntryHeaderBytes;
+    if (indexer != nullptr)
+      indexer->on_append({header->base_offset, header->next_offset(), header->append_time_ms,
+                          store::transactional_producer_of(batch.bytes), batch.keys});
   }
-  for (size_t i = 1; i < batches.size(); ++i) {
+  if (accepted.refusal) accepted.last = replica.stored->last;
+  for (size_t i = 1; i < end; ++i) {
     accepted.are_adjacent &=
         accepted.offsets[i] == accepted.offsets[i - 1].plus(batches[i - 1].records);
   }
-  batches_total_ += batches.size();
-  bytes_total_ += bytes;
+  batches_total_ += end;
   return {};
 }
 
@@ -361,6 +371,11 @@ std::variant<Produce::Accepted, wire::WireError> Produce::accept(
   if (located.replica->spec.topic_name == wire::kGroupsTopic) {
     return wire::WireError{Code::kDenied, "only brokers can write to this topic", {}, {}};
   }
+  if (item.term != Term{} && item.term != located.replica->group->term()) {
+    fence_.close(item.where, sender, turn_.now);
+    return wire::WireError{
+        Code::kBusy, "the partition has a leader of another term: retry", {}, {}};
+  }
   Accepted accepted;
   accepted.replica = located.replica;
   accepted.sender = sender;
@@ -374,6 +389,7 @@ std::variant<Produce::Accepted, wire::WireError> Produce::accept(
     if (!own_fault) fence_.close(item.where, sender, turn_.now);
     return wire::WireError{appended.error().code, appended.error().text, {}, {}};
   }
+  if (accepted.refusal) fence_.close(item.where, sender, turn_.now);
   return accepted;
 }
 
@@ -392,6 +408,7 @@ void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Tim
   const bool is_consistent = frames_add_up(request, frames.size());
   unpacked_ = 0;
   findings_ = {.max_bad = kMaxBadRecords};
+  duplicates_left_ = kMaxDuplicates;
   size_t frame = 0;
   for (const auto& item : request.items) {
     size_t index = pending->answer.items.size();
@@ -410,25 +427,32 @@ void Produce::handle(const ReplyTo& to, const wire::ProduceRequest& request, Tim
     if (auto* error = std::get_if<wire::WireError>(&outcome)) {
       findings_.max_bad = std::max<size_t>(findings_.max_bad - findings_.bad.size(), 1);
       pending->answer.items[index].bad_records = std::exchange(findings_.bad, {});
+      if (const Replica* leader =
+              item.term != Term{} ? locator_.leading(item.where).replica : nullptr;
+          leader != nullptr && leader->group->term() != item.term)
+        pending->answer.items[index].term = leader->group->term();
       refuse(pending, index, std::move(*error));
       continue;
     }
-    const Accepted& accepted = std::get<Accepted>(outcome);
-    pending->answer.items[index].base_offset = accepted.offsets.front();
+    auto& accepted = std::get<Accepted>(outcome);
+    if (!accepted.offsets.empty())
+      pending->answer.items[index].base_offset = accepted.offsets.front();
     pending->answer.items[index].append_time_ms = accepted.append_time_ms;
-    if (!accepted.are_adjacent)
+    if (!accepted.are_adjacent || accepted.refusal)
       pending->answer.items[index].offsets.assign(accepted.offsets.begin(), accepted.offsets.end());
     if (request.acks == 0) continue;
     Waiters& waiters = waiters_[accepted.replica->spec.uid];
     waiters.term = accepted.replica->group->term();
-    if (request.acks == 1)
-      waiters.uncommitted.push_back({accepted.last, item.where, accepted.sender});
+    // A verdict relies on earlier entries, which may not be committed yet.
+    const bool needs_commit = request.acks > 1 || accepted.refusal || !item.conditions.empty();
+    if (accepted.refusal) pending->refusals[index] = std::move(*accepted.refusal);
+    if (!needs_commit) waiters.uncommitted.push_back({accepted.last, item.where, accepted.sender});
     if (accepted.waits_for_more) {
       wait_for(waiters.replicated, {accepted.last, pending, index, accepted.sender, item.where});
       replicating_.insert(accepted.replica->spec.uid);
       continue;
     }
-    auto& queue = request.acks == 1 ? waiters.durable : waiters.committed;
+    auto& queue = needs_commit ? waiters.committed : waiters.durable;
     wait_for(queue, {accepted.last, pending, index, accepted.sender, item.where});
     // A new leader's high watermark may lag its commit index, and readers must get a duplicate too.
     if (accepted.last <= accepted.replica->commit && accepted.replica->group->committed_in_term())
@@ -473,6 +497,8 @@ void Produce::on_read_index(const raft::ReadReady& ready) {
   if (!ready.index) {
     doubted.error = {
         Code::kStale, "leadership moved before a majority confirmed it: retry", {}, {}};
+  } else if (doubted.pending->refusals.contains(doubted.item)) {
+    doubted.error = publish_refusal(*doubted.pending, doubted.item);
   }
   decide(*doubted.pending, doubted.item, std::move(doubted.error));
 }
@@ -511,7 +537,11 @@ void Produce::release(std::deque<Waiter>& waiters, Index up_to) {
   while (!waiters.empty() && waiters.front().index <= up_to) {
     Waiter waiter = std::move(waiters.front());
     waiters.pop_front();
-    decide(*waiter.pending, waiter.item, std::nullopt);
+    if (waiter.pending->refusals.contains(waiter.item)) {
+      confirm_refusal(waiter);
+    } else {
+      decide(*waiter.pending, waiter.item, std::nullopt);
+    }
   }
 }
 

@@ -30,12 +30,16 @@
 
 namespace strandlog::broker {
 
+class KeyIndexer;
+class KeyIndexes;
+
 class Produce {
  public:
+  /// `keys` may be null if no topic has an index of keys.
   Produce(const BrokerConfig& config, ProducerIds& producer_ids, const Turn& turn,
           store::Store& store, Replicas& replicas, const Catalog& catalog,
           const PartitionLocator& locator, const PeerHealth& health, Metrics& metrics,
-          Conditions& conditions)
+          Conditions& conditions, KeyIndexes* keys = nullptr)
       : config_(config),
         producer_ids_(producer_ids),
         turn_(turn),
@@ -45,11 +49,14 @@ class Produce {
         locator_(locator),
         health_(health),
         metrics_(metrics),
-        conditions_(conditions) {}
+        conditions_(conditions),
+        keys_(keys) {}
 
   /// Each item succeeds or fails as a whole; a batch that is refused changes nothing.
   void handle(const ReplyTo& to, const wire::ProduceRequest& request, Time deadline,
               const std::vector<Bytes>& frames, BatchScans scans = {});
+  /// What a scan of the request's frames needs for topics with an index of keys.
+  IdProbers probers_for(const wire::ProduceRequest& request) const;
   /// Refuses the whole request; what follows it in its producer's pipeline is refused as well.
   void refuse(const ReplyTo& to, const wire::ProduceRequest& request,
               const std::vector<Bytes>& frames, wire::WireError error);
@@ -77,7 +84,7 @@ class Produce {
  private:
   static constexpr uint64_t kUnpackedBytesPerTurn = 8u << 20;
   /// In one response. Each further item names one.
-  static constexpr size_t kMaxBadRecords = 1000;
+  static constexpr size_t kMaxBadRecords = 1000, kMaxDuplicates = 32'768;
 
   struct Pending {
     ReplyTo to;
@@ -86,6 +93,8 @@ class Produce {
     size_t open = 0;            ///< items not decided yet
     Time arrived, deadline;
     bool answered = false;
+    /// By item. One counts only once the log that it was judged against is committed and confirmed.
+    std::map<size_t, wire::KeyRefusal> refusals;
   };
   struct Waiter {
     Index index;
@@ -117,6 +126,7 @@ class Produce {
     bool are_adjacent = true;
     bool waits_for_more = false;  ///< than a majority
     Sender sender;
+    std::optional<wire::KeyRefusal> refusal;  ///< `last` is then the end of the log
   };
   struct Batch {
     ByteView bytes;
@@ -124,6 +134,8 @@ class Produce {
     std::optional<store::ProducerBatch> producer;
     Bytes rewritten = {};    ///< owns `bytes` if the broker has changed the header
     bool is_checked = true;  ///< false: the log has it already, so its records were not looked at
+    std::shared_ptr<const RecordKeys> keys = {};  ///< for a topic with an index
+    const IdProbe* probe = nullptr;
   };
   struct BatchRule {
     size_t max_bytes = 0;
@@ -132,6 +144,7 @@ class Produce {
     bool compares_crcs = true;
     /// Wire version 1 lets a producer mark its batch as LogAppendTime. Kafka does not.
     bool accepts_append_time_mark = true;
+    std::optional<wire::KeyPlacement> placement = {};  ///< of a topic with an index
   };
   /// An item whose batch does not fit what this leader has.
   struct Doubted {
@@ -168,6 +181,16 @@ class Produce {
                                  const std::vector<Batch>& batches) const;
   /// The index whose commit ends the transaction there.
   Result<Index> append_marker(Replica& replica, const wire::WriteMarkersRequest& request);
+  // produce_keys.cc
+  /// Sets the batch's keys, and checks that they belong in the partition.
+  Result<void> take_keys(const Replica& replica, const wire::KeyPlacement& placement, Batch& batch);
+  /// For the batches from `first` on, which are new. Returns the end of those that may be stored.
+  Result<size_t> judge_keys(const wire::ProduceRequest::Item& item,
+                            const std::vector<Batch>& batches, size_t first, Accepted& accepted);
+  /// Its entries are committed, so only the leader's term remains to be confirmed.
+  void confirm_refusal(const Waiter& waiter);
+  /// Returns the error that goes with it.
+  wire::WireError publish_refusal(Pending& pending, size_t item);
   // produce_in_sync.cc
   /// min.insync.replicas, up to the number of replicas; 0 if a majority satisfies it.
   size_t needed_replicas(const Replica& leader) const;
@@ -192,6 +215,7 @@ class Produce {
   const PeerHealth& health_;
   Metrics& metrics_;
   Conditions& conditions_;
+  KeyIndexes* keys_;
   uint64_t& requests_total_ = metrics_.counters[counter_name("produce_requests_total")];
   uint64_t& records_total_ = metrics_.counters[counter_name("produce_records_total")];
   uint64_t& batches_total_ = metrics_.counters[counter_name("produce_batches_total")];
@@ -203,8 +227,9 @@ class Produce {
   std::map<uint64_t, Doubted> doubted_;  ///< by the token of a read that confirms the leadership
   /// Bytes unpacked for the request being handled, and for its items before the present one.
   uint64_t unpacked_ = 0, unpacked_before_item_ = 0;
-  BatchScans scans_;         ///< of the request being handled
-  RecordFindings findings_;  ///< of the item being handled
+  BatchScans scans_;            ///< of the request being handled
+  RecordFindings findings_;     ///< of the item being handled
+  size_t duplicates_left_ = 0;  ///< for the response to the request being handled
   uint64_t unpacked_in_turn_ = 0;
   bool is_yielding_ = false;  ///< the last turn reached kUnpackedBytesPerTurn
   std::multimap<Time, std::weak_ptr<Pending>> by_deadline_;

@@ -1,5 +1,6 @@
 // Produce: which transactional batches a partition accepts, and the markers that end them.
 #include "broker/catalog/link_rows.h"
+#include "broker/keys/key_indexes.h"
 #include "broker/partition/produce.h"
 
 namespace strandlog::broker {
@@ -101,8 +102,10 @@ Result<Index> Produce::append_marker(Replica& replica, const wire::WriteMarkersR
   const std::vector<uint8_t> body = marker.encode(turn_.wall_ms);
   // Readers wait for the marker, so it may use the disk's reserve.
   TRY(store_.room_to_follow(kEntryHeaderBytes + body.size()));
+  KeyIndexer* indexer = keys_ != nullptr ? keys_->follow(replica) : nullptr;
   ASSIGN(const EntryHeader header,
          replicas_.propose(replica, EntryKind::kMarker, 1, body, turn_.append_ms()));
+  if (indexer != nullptr) indexer->on_append({header.base_offset, header.next_offset(), 0, {}, {}});
   return header.index;
 }
 

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/mutant.h"
+#include "broker/catalog/key_checks.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/counters.h"
 
@@ -77,6 +78,9 @@ void DeadLetters::add_letter(BatchBuilder& builder, Offset offset, const RecordC
   std::erase_if(letter.headers, [](const HeaderView& header) {
     return header.key.starts_with(wire::kDeadLetterHeaders) || header.key == wire::kOnlyQueueHeader;
   });
+  for (HeaderView& header : letter.headers) {
+    if (header.key == wire::kMessageIdHeader) header.key = wire::kOriginalIdHeader;
+  }
   const DeliveryRange& range = *window_.state().find(offset);
   const std::array<std::pair<std::string_view, std::string>, 6> added = {
       {{"__dlq.errors.topic", spec_.topic_name},
@@ -97,6 +101,7 @@ Result<void> DeadLetters::send() {
   if (topic->id == spec_.topic) return Error{Code::kConflict, "the queue reads that topic"};
   if (is_compacted(context_.catalog.settings_of(*topic, context_.config.id)))
     return Error{Code::kConflict, "the topic is compacted, and would keep one letter per key"};
+  TRY(check_takes_dead_letters(topic));
   const auto consent = topic->settings.find(wire::kTakesDeadLetters);
   if (consent != topic->settings.end() && consent->second == "false")
     return Error{Code::kDenied, "the topic sets errors.deadletterqueue.group.enable=false"};

@@ -296,6 +296,7 @@ void Peers::flush(Time now, int64_t heartbeat_ms, const Announcement& announceme
         message.faulty = announcement.faulty;
         message.damaged = announcement.damaged;
         message.lacking = announcement.lacking;
+        message.indexing = announcement.indexing;
         message.full = announcement.full;
         message.crowded = announcement.crowded;
         message.longest_log = announcement.longest_log;

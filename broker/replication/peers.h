@@ -52,11 +52,12 @@ class Peers {
     std::vector<Uid> faulty;                           ///< replicas out of service here
     std::vector<wire::DamagedEntries> damaged;         ///< of others, which serve on
     std::vector<wire::DamagedEntries> lacking;         ///< of logs that damage cut
+    std::vector<Uid> indexing;                         ///< their index of keys is incomplete
     bool full = false;                                 ///< the disk takes no records
     bool crowded = false;                              ///< it has no room for more replicas
     std::optional<uint64_t> longest_log = {};          ///< for all of them to fit its budget
-    bool outcast = false;  ///< this store is an older copy: nothing else is said
-    bool waits = false;    ///< another process lives under its number, which it does not claim
+    bool outcast = false;       ///< this store is an older copy: nothing else is said
+    bool waits = false;         ///< another process lives under its number, which it does not claim
     bool doubts_seeds = false;  ///< none has confirmed its cluster yet, so it keeps asking them
     wire::WallClocks clocks = {};
     wire::CatalogReport catalog = {};

@@ -429,12 +429,6 @@ Result<void> Replicas::transfer(Replica& replica, Uid target) {
   return replica.group->transfer_to(target);
 }
 
-void Replicas::hand_over(const std::function<bool(const raft::Member&)>& may_lead) {
-  for (auto& [uid, replica] : replicas_) {
-    if (replica.leads()) hand_over(replica, may_lead);
-  }
-}
-
 bool Replicas::hand_over(Replica& replica,
                          const std::function<bool(const raft::Member&)>& may_lead) {
   Uid best;
@@ -604,7 +598,7 @@ void Replicas::trim_committed() {
       next = to_trim_.erase(next);
       continue;
     }
-    if (trim_gate_.delays_removal(*next) && store_.figures().disk_full == 0) {
+    if (trim_gate_.delays_removal(*replica) && store_.figures().disk_full == 0) {
       ++next;
       continue;
     }

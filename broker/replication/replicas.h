@@ -49,9 +49,11 @@ struct Replica {
   Index leader_commit;   ///< the highest that a leader has sent to this process
   Index awaited_commit;  ///< an earlier `leader_commit`, kept until it is durable here
   Time awaited_since;
-  Offset high_watermark;  ///< after the last committed record, as far as known here
-  Offset deleted_below;   ///< CatalogPartition::deleted_below
-  Offset offset_floor;    ///< CatalogPartition::offset_floor
+  Offset high_watermark;             ///< after the last committed record, as far as known here
+  Offset deleted_below;              ///< CatalogPartition::deleted_below
+  Offset offset_floor;               ///< CatalogPartition::offset_floor
+  std::optional<Offset> indexed_to;  ///< the end of its index of keys, if it is keeping one
+  bool is_indexing = false;          ///< that index is far behind the log
   uint64_t uncommitted_bytes = 0;
   struct Uncommitted {
     Index index;
@@ -250,10 +252,8 @@ class Replicas {
   std::vector<raft::Member> readable_followers(const Replica& replica) const;
   /// Starts handing a leadership to another voter; as raft::Group::transfer_to().
   Result<void> transfer(Replica& replica, Uid target);
-  /// Starts handing every leadership to a voter on a live broker that may lead, and has all that is
-  /// committed.
-  void hand_over(const std::function<bool(const raft::Member&)>& may_lead);
-  /// The same of one leader; false when there is nobody.
+  /// Starts handing a leadership to a voter on a live broker that may lead, and has all that is
+  /// committed. False when there is nobody.
   bool hand_over(Replica& replica, const std::function<bool(const raft::Member&)>& may_lead);
   /// Carries out what groups decided since the last call; returns what happened.
   std::vector<ReplicaEvent> settle(Time now);

@@ -68,6 +68,9 @@ std::optional<TrimGate::Hold> TrimGate::aging_hold(Uid uid) const {
 
 ExpiryRule TrimGate::expiry_rule(const Replica& replica) const {
   ExpiryRule rule = topic_rule_ ? topic_rule_(replica) : ExpiryRule{};
+  const KeyNeeds needs = key_rule_ ? key_rule_(replica) : KeyNeeds{};
+  if (rule.ms >= 0) rule.ms = std::max(rule.ms, needs.retention_ms);
+  rule.compaction_lag_ms = needs.compaction_lag_ms;
   for (const Hold& one : holds(replica.spec.uid)) {
     if (one.effect == Hold::Effect::kStopsAging)
       rule.ages_below = std::min(rule.ages_below, one.from);
@@ -135,8 +138,16 @@ Result<void> TrimGate::propose(Replica& leader, const Proposal& proposal) {
   return {};
 }
 
-bool TrimGate::delays_removal(Uid uid) {
-  if (std::ranges::count(holds(uid), Hold::Effect::kDelaysRemoval, &Hold::effect) == 0)
+// An index of keys that a compaction overtakes must start over, and one that an eviction overtakes
+// must download the records.
+bool TrimGate::delays_removal(const Replica& replica) {
+  const Uid uid = replica.spec.uid;
+  const auto overtakes_index = [&](const store::WantedTrim& trim) {
+    return replica.indexed_to && *replica.indexed_to < trim.start.offset &&
+           (trim.prefix || trim.start.has_remote());
+  };
+  if (std::ranges::count(holds(uid), Hold::Effect::kDelaysRemoval, &Hold::effect) == 0 &&
+      std::ranges::none_of(replica.stored->trims, overtakes_index))
     return false;
   return now_ < delayed_since_.try_emplace(uid, now_).first->second.plus_ms(kMaxDelayMs);
 }

@@ -40,6 +40,7 @@ struct ExpiryRule {
   bool is_frozen = false;
   Offset ages_below{UINT64_MAX};         ///< later records do not expire by age
   std::optional<Offset> held_from = {};  ///< see TrimGate::Hold::Effect::kStopsExpiry
+  int64_t compaction_lag_ms = 0;         ///< compaction spares younger records
 };
 
 /// Invariants, for each log:
@@ -99,6 +100,13 @@ class TrimGate {
   using TopicRule = std::function<ExpiryRule(const Replica&)>;
   void set_topic_rule(TopicRule rule) { topic_rule_ = std::move(rule); }
 
+  /// For how long a leader's index of keys needs records to stay.
+  struct KeyNeeds {
+    int64_t retention_ms = 0, compaction_lag_ms = 0;
+  };
+  using KeyRule = std::function<KeyNeeds(const Replica&)>;
+  void set_key_rule(KeyRule rule) { key_rule_ = std::move(rule); }
+
   /// Of the records below `end`, including those that are deleted already. Nothing if there are
   /// none, or if the log stores no such times.
   std::optional<DeletedTimes> times_below(const Replica& replica, Offset end) const {
@@ -114,7 +122,7 @@ class TrimGate {
 
   // ---- for Replicas
   /// Asked in each turn while a committed trim waits.
-  bool delays_removal(Uid uid);
+  bool delays_removal(const Replica& replica);
   void on_removed(Uid uid) { delayed_since_.erase(uid); }
   void on_closed(Uid uid);
 
@@ -127,6 +135,7 @@ class TrimGate {
   std::map<Uid, std::vector<Hold>> holds_;
   std::map<Uid, Time> delayed_since_;
   TopicRule topic_rule_;
+  KeyRule key_rule_;
   TimesFinder find_times_;
   QueueSnapshotWriter write_queue_snapshot_;
 };

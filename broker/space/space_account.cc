@@ -63,7 +63,9 @@ void SpaceAccount::update() {
     used_ = 0;
     for (const auto& [uid, replica] : replicas_.all()) used_ += replica.stored->bytes;
   }
-  report.used = used_ + metrics_.counters[counter_name("queue_index_bytes")];
+  report.used = used_ + metrics_.counters[counter_name("queue_index_bytes")] +
+                metrics_.counters[counter_name("key_index_bytes")];
+  report.for_compaction = for_indexes_;
   // Quarantined stores are deleted when the disk fills (LostSpace).
   report.disk_room =
       store_.figures().room_bytes + metrics_.counters[counter_name("disk_reclaimable_bytes")];
@@ -76,6 +78,8 @@ void SpaceAccount::update() {
   for (wire::SpaceClaim& claim : report.verdicts) {
     if (!rebuilds_come_first || !is_new_move(claim)) decide(claim, report);
   }
+  const uint64_t for_others = report.for_copies + report.for_compaction - for_indexes_;
+  room_for_indexes_ = report.disk_room - std::min(report.disk_room, for_others);
   granted_.clear();
   for (const wire::SpaceClaim& claim : report.verdicts) {
     if (claim.is_granted) granted_.emplace(claim.replica, is_for_compaction(claim));

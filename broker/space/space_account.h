@@ -37,6 +37,10 @@ class SpaceAccount {
   BrokerId broker() const { return self_.address.broker; }
   /// Replaces this broker's claims for compaction. Those for copies follow from the catalog.
   void claim_for_compaction(std::vector<wire::SpaceClaim> claims);
+  /// What this broker's indexes of keys are going to write. It needs no grant from another broker.
+  void reserve_for_indexes(uint64_t bytes) { for_indexes_ = bytes; }
+  /// The most that they can reserve.
+  uint64_t room_for_indexes() const { return room_for_indexes_; }
   /// Brings this broker's report in PeerHealth up to date, if that is due. Call it in every turn.
   void update();
 
@@ -64,6 +68,7 @@ class SpaceAccount {
   std::set<Key> granted_;
   RoundNumber counted_in_;
   uint64_t used_ = 0;
+  uint64_t for_indexes_ = 0, room_for_indexes_ = 0;
   uint64_t seen_claims_ = 0;  ///< PeerHealth::claims_version()
   Time next_update_, next_count_;
   Sweep<Uid> padding_sweep_;

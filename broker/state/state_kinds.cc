@@ -15,6 +15,7 @@ namespace {
 using KindId = StateKind::Id;
 
 constexpr MoveRule kUnaffected{nullptr, "-"};
+constexpr MoveRule kFromRecords{nullptr, "From the records"};
 constexpr MoveRule kOwnOnes{nullptr, "New"};
 
 constexpr MoveRule copied(MoveRule::Apply* apply) { return {apply, "Copied"}; }
@@ -76,6 +77,12 @@ constexpr StateKind kStateKinds[] = {
      capture_offset_ranges,
      {{copied(restore_offset_ranges), copied(restore_offset_ranges), newer(recover_offset_ranges),
        copied(follow_log_starts)}},
+     "Kept"},
+    // An index follows from its log. The catalog asks for new checks of a copied topic's keys.
+    {KindId::kKeyIndexes,
+     "Indexes of keys, and message IDs",
+     nullptr,
+     {{kFromRecords, kFromRecords, kFromRecords, kFromRecords}},
      "Kept"},
     {KindId::kQueues,
      "Queues",

@@ -29,6 +29,7 @@ struct StateKind {
     kReplicas,
     kLeaderEpochs,
     kLogStarts,
+    kKeyIndexes,
     kQueues,
     kJobs,
     kOffsets,

@@ -45,6 +45,7 @@ void PeerHealth::observe(const wire::PeerMessage& message) {
   faulty_elsewhere_[message.from] = {message.faulty->begin(), message.faulty->end()};
   damaged_elsewhere_[message.from] = {message.damaged.begin(), message.damaged.end()};
   lacking_elsewhere_[message.from] = message.lacking;
+  indexing_elsewhere_[message.from] = {message.indexing.begin(), message.indexing.end()};
   hear_of_space(message.from, message.full, message.crowded);
   longest_logs_[message.from] = message.longest_log;
   lifetimes_[message.from] = message.lifetimes;

@@ -105,6 +105,11 @@ class PeerHealth {
                                          const wire::LeaderNotice* leader) const;
   /// The replica is out of service.
   bool is_faulty(const wire::CatalogReplica& replica) const;
+  /// The replica is on another broker, and its index of keys is incomplete.
+  bool is_indexing(const raft::Member& member) const {
+    const auto told = indexing_elsewhere_.find(member.broker);
+    return told != indexing_elsewhere_.end() && told->second.contains(member.uid);
+  }
   /// Its journal has lost entries, which no leader is sending.
   bool is_truncated(const wire::CatalogReplica& replica) const;
   /// The replica is in service, but has corrupt entries.
@@ -134,6 +139,7 @@ class PeerHealth {
   std::set<BrokerId> retired_;
   Time next_retirement_check_;
   std::map<BrokerId, std::set<Uid>> faulty_elsewhere_;
+  std::map<BrokerId, std::set<Uid>> indexing_elsewhere_;
   std::map<BrokerId, Damaged> damaged_elsewhere_;
   std::map<BrokerId, std::vector<wire::DamagedEntries>> lacking_elsewhere_;
   std::set<BrokerId> full_brokers_;

@@ -51,6 +51,7 @@ TopicSummary summary_of(const wire::MetadataAnswer::Topic& topic) {
   out.name = topic.name;
   out.id = topic.id.text();
   out.partitions = static_cast<uint32_t>(topic.partitions.size());
+  out.has_key_index = !topic.key_partitioner.empty();
   for (const auto& partition : topic.partitions) {
     out.replication = std::max(out.replication, static_cast<uint32_t>(partition.replicas.size()));
     if (partition.leader == BrokerId{}) ++out.leaderless;
@@ -114,6 +115,7 @@ void fill(const wire::DescribePartitionsAnswer::Item& item, BrokerId leader,
   out.local_start = static_cast<int64_t>(std::max(item.start, item.local_start).value);
   for (const auto& hold : item.holds)
     out.holds.push_back({hold.name, static_cast<int64_t>(hold.from.value)});
+  if (item.indexed_to) out.indexed_to = static_cast<int64_t>(*item.indexed_to);
   out.compacted_to = static_cast<int64_t>(item.compacted_to.value);
   for (const wire::TransactionRange& open : item.open_transactions)
     out.open_transactions.push_back(

@@ -21,19 +21,37 @@ RecordView view_record(const Record& record, int64_t wall_ms) {
     if (header.value) shown.value = view_of(*header.value);
     view.headers.push_back(shown);
   }
+  if (record.id) view.headers.push_back({wire::kMessageIdHeader, view_of(*record.id)});
   return view;
 }
 
-size_t bytes_alone(const Record& record) {
-  return BatchBuilder().estimated_bytes_with(view_record(record, 0));
+std::span<const Record> earlier_records(const AppendIf* condition) {
+  return condition != nullptr ? condition->earlier : std::span<const Record>();
 }
 
-size_t reserved_bytes(const Record& record) {
-  return bytes_alone(record) + sizeof record + record.topic.size() +
-         record.headers.size() * sizeof(Header) + sizeof(Callback);
+/// At least the size of their batch.
+size_t bytes_alone(const Record& record, const AppendIf* condition) {
+  constexpr size_t kLongerDeltas = 16;
+  size_t bytes = BatchBuilder().estimated_bytes_with(view_record(record, 0));
+  for (const Record& one : earlier_records(condition))
+    bytes += bytes_alone(one, nullptr) - kBatchHeaderBytes + kLongerDeltas;
+  return bytes;
+}
+
+size_t reserved_bytes(const Record& record, const AppendIf* condition) {
+  return bytes_alone(record, condition) + record.headers.size() * sizeof(Header) +
+         (1 + earlier_records(condition).size()) *
+             (sizeof record + record.topic.size() + sizeof(Callback));
 }
 
 }  // namespace
+
+std::optional<std::string_view> id_header_of(const Record& record) {
+  for (auto header = record.headers.rbegin(); header != record.headers.rend(); ++header) {
+    if (header->key == wire::kMessageIdHeader) return header->value;
+  }
+  return std::nullopt;
+}
 
 Accumulator::Accumulator(const ProducerConfig& config, uint32_t spread)
     : config_(config), spread_(spread) {}
@@ -51,6 +69,7 @@ void Accumulator::set_partitions(const std::string& name, Partitioning partition
     topic = {};
   }
   topic.id = partitioning.topic;
+  topic.key_partitioner = partitioning.key_partitioner;
   if (unavailable.size() >= count) unavailable.clear();
   topic.unavailable = std::move(unavailable);
   if (topic.partitions.empty() && count > 0) topic.sticky = spread_ % count;
@@ -68,6 +87,13 @@ void Accumulator::forget_topic(const std::string& name) {
   if (topics_.erase(name) > 0) close_open();
 }
 
+std::optional<std::string_view> Accumulator::placing_name(const Topic& topic,
+                                                          const Record& record) {
+  if (record.key) return *record.key;
+  if (record.id) return *record.id;
+  return topic.key_partitioner ? id_header_of(record) : std::nullopt;
+}
+
 Accumulator::Partition* Accumulator::choose(Topic& topic, const Record& record, Error& refusal) {
   auto count = static_cast<uint32_t>(topic.partitions.size());
   if (record.partition) {
@@ -79,8 +105,9 @@ Accumulator::Partition* Accumulator::choose(Topic& topic, const Record& record, 
                          std::to_string(count - 1) + ", not " + std::to_string(*record.partition));
     return nullptr;
   }
-  auto hash = static_cast<uint32_t>(murmur2(record.key->data(), record.key->size()));
-  return topic.partitions[(hash & 0x7fffffff) % count];
+  const wire::KeyPlacement placement{topic.key_partitioner.value_or(wire::Partitioner::kMurmur2),
+                                     count};
+  return topic.partitions[placement.partition_of(placing_name(topic, record).value())];
 }
 
 // The next partition after a batch's worth of bytes (KIP-794), not after each small batch that left
@@ -99,8 +126,9 @@ Accumulator::Partition* Accumulator::stick(Topic& topic, Time now, size_t bytes)
 }
 
 Accumulator::Verdict Accumulator::append(Time now, int64_t wall_ms, const Record& record,
-                                         Callback& done, Error& refusal) {
-  return place(now, record, view_record(record, wall_ms), done, refusal, false);
+                                         Callback& done, Error& refusal,
+                                         const AppendIf* condition) {
+  return place(now, record, view_record(record, wall_ms), done, refusal, false, condition);
 }
 
 Accumulator::Verdict Accumulator::append_stored(Time now, Record& batch,
@@ -138,44 +166,51 @@ bool Accumulator::is_too_large(size_t bytes, Error& refusal) const {
   return true;
 }
 
-void Accumulator::count_accepted(const Record& record) {
+void Accumulator::count_accepted(const Record& record, const AppendIf* condition) {
+  for (const Record& one : earlier_records(condition)) count_accepted(one);
   ++totals_.records;
   totals_.bytes +=
       (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
 }
 
-Accumulator::Verdict Accumulator::reserve(const Record& record, Error& refusal) {
-  if (is_too_large(bytes_alone(record), refusal)) return Verdict::kRefused;
-  if (!has_room(reserved_bytes(record))) {
+Accumulator::Verdict Accumulator::reserve(const Record& record, Error& refusal,
+                                          const AppendIf* condition) {
+  if (is_too_large(bytes_alone(record, condition), refusal)) return Verdict::kRefused;
+  if (!has_room(reserved_bytes(record, condition))) {
     close_open();
     return Verdict::kFull;
   }
-  memory_used_ += reserved_bytes(record);
-  count_accepted(record);
+  memory_used_ += reserved_bytes(record, condition);
+  count_accepted(record, condition);
   return Verdict::kGathered;
 }
 
 Accumulator::Verdict Accumulator::append_reserved(Time since, const Record& record, Callback& done,
-                                                  Error& refusal) {
-  const Verdict verdict = place(since, record, view_record(record, 0), done, refusal, true);
+                                                  Error& refusal, const AppendIf* condition) {
+  const Verdict verdict =
+      place(since, record, view_record(record, 0), done, refusal, true, condition);
   if (verdict == Verdict::kGathered || verdict == Verdict::kOpenedOrClosed)
-    memory_used_ -= reserved_bytes(record);
+    memory_used_ -= reserved_bytes(record, condition);
   return verdict;
 }
 
-void Accumulator::fail_reserved(const Record& record) {
-  memory_used_ -= reserved_bytes(record);
-  ++totals_.failed;
+void Accumulator::fail_reserved(const Record& record, const AppendIf* condition) {
+  memory_used_ -= reserved_bytes(record, condition);
+  totals_.failed += 1 + earlier_records(condition).size();
 }
 
 Accumulator::Verdict Accumulator::place(Time now, const Record& record, const RecordView& view,
-                                        Callback& done, Error& refusal, bool is_reserved) {
+                                        Callback& done, Error& refusal, bool is_reserved,
+                                        const AppendIf* condition) {
   auto topic = topics_.find(record.topic);
   if (topic == topics_.end() || topic->second.partitions.empty()) return Verdict::kUnknownTopic;
+  if (condition != nullptr)
+    return add_conditional(now, topic->second, record, view, *condition, done, refusal,
+                           is_reserved);
 
   size_t alone = BatchBuilder().estimated_bytes_with(view);
   if (is_too_large(alone, refusal)) return Verdict::kRefused;
-  const bool is_sticky = !record.partition && !record.key;
+  const bool is_sticky = !record.partition && !placing_name(topic->second, record);
   Partition* partition =
       is_sticky ? stick(topic->second, now, alone) : choose(topic->second, record, refusal);
   if (partition == nullptr) {
@@ -207,8 +242,7 @@ Accumulator::Verdict Accumulator::add(Time now, Partition& partition, const Reco
                                               : 0;
     grown += (without + 1) * sizeof(Callback);
   }
-  bool too_many = builder == nullptr && config_.max_in_flight_batches != 0 &&
-                  unfinished_.size() >= config_.max_in_flight_batches;
+  const bool too_many = builder == nullptr && has_too_many_batches();
   if (!is_reserved && (too_many || !has_room(grown))) {
     close_open();  // nothing may wait for linger while a sender waits for room
     return Verdict::kFull;
@@ -222,7 +256,8 @@ Accumulator::Verdict Accumulator::add(Time now, Partition& partition, const Reco
     refusal = public_error(added.error());
     return Verdict::kRefused;
   }
-  if (record.key && !record.partition && !batch.hashed_for) {
+  batch.needs_index |= record.id.has_value();
+  if ((record.key || record.id) && !record.partition && !batch.hashed_for) {
     const Topic& topic = topics_.at(record.topic);
     batch.hashed_for = {static_cast<uint32_t>(topic.partitions.size()), topic.id};
   }
@@ -239,6 +274,37 @@ Accumulator::Verdict Accumulator::add(Time now, Partition& partition, const Reco
     look = true;
   }
   return look ? Verdict::kOpenedOrClosed : Verdict::kGathered;
+}
+
+// It is a batch of its own, so that its refusal concerns no other record.
+Accumulator::Verdict Accumulator::add_conditional(Time now, Topic& topic, const Record& record,
+                                                  const RecordView& view, const AppendIf& condition,
+                                                  Callback& done, Error& refusal,
+                                                  bool is_reserved) {
+  if (is_too_large(bytes_alone(record, &condition), refusal)) return Verdict::kRefused;
+  Partition* partition = choose(topic, record, refusal);
+  if (partition == nullptr)
+    return record.partition < 0 ? Verdict::kRefused : Verdict::kUnknownPartition;
+  const size_t bytes = reserved_bytes(record, &condition);
+  if (!is_reserved && (has_too_many_batches() || !has_room(bytes))) {
+    close_open();
+    return Verdict::kFull;
+  }
+  if (partition->open) close_batch(*partition);
+  open_batch(now, *partition);
+  GatheredBatch& batch = *partition->open;
+  for (const Record& one : condition.earlier)
+    CHECK(batch.builder.add(view_record(one, view.timestamp_ms)).ok());
+  CHECK(batch.builder.add(view).ok());
+  batch.callbacks.resize(condition.earlier.size());
+  batch.callbacks.push_back(std::move(done));
+  batch.hashed_for = {static_cast<uint32_t>(topic.partitions.size()), topic.id};
+  batch.needs_index = true;
+  batch.condition = condition.last_offset;
+  memory_used_ += batch.memory_bytes = bytes;
+  if (!is_reserved) count_accepted(record, &condition);
+  close_batch(*partition);
+  return Verdict::kOpenedOrClosed;
 }
 
 void Accumulator::open_batch(Time now, Partition& partition) {
@@ -287,6 +353,7 @@ void Accumulator::settle(Settled settled) {
   totals_.acked += settled.acked;
   totals_.failed += settled.failed;
   totals_.possible_duplicates += settled.possible_duplicates;
+  totals_.duplicates += settled.duplicates;
   totals_.requests += settled.requests;
   totals_.batches += settled.sent_batches;
   // A builder keeps up to twice the bytes of its largest batch.

@@ -13,6 +13,7 @@
 #include "base/env.h"
 #include "base/record_batch.h"
 #include "strandlog/producer.h"
+#include "wire/keys/placement.h"
 
 namespace strandlog::client {
 
@@ -22,8 +23,18 @@ using Slot = uint32_t;
 /// What a key's partition depends on.
 struct Partitioning {
   uint32_t partitions = 0;
-  TopicId topic = {};  ///< nil: not known
+  TopicId topic = {};                                     ///< nil: not known
+  std::optional<wire::Partitioner> key_partitioner = {};  ///< if it has an index of keys
 };
+
+/// Makes a record the last one of a conditional append.
+struct AppendIf {
+  int64_t last_offset = kNoRecord;
+  std::vector<Record> earlier = {};
+};
+
+/// The value of its last kMessageIdHeader.
+std::optional<std::string_view> id_header_of(const Record& record);
 
 /// A batch on its way from send() to the core.
 struct GatheredBatch {
@@ -37,6 +48,8 @@ struct GatheredBatch {
   std::vector<Callback> callbacks;  ///< of the records in order, up to the last with one
   uint64_t memory_bytes = 0;        ///< of buffer.memory, until completion
   Time opened;
+  bool needs_index = false;
+  std::optional<int64_t> condition = {};
 };
 
 /// What the core finished since it last said so.
@@ -46,6 +59,7 @@ struct Settled {
   uint64_t acked = 0;
   uint64_t failed = 0;
   uint64_t possible_duplicates = 0;
+  uint64_t duplicates = 0;
   uint64_t requests = 0;
   uint64_t sent_batches = 0;
   std::vector<BatchBuilder> builders;  ///< emptied, for the next batches
@@ -86,17 +100,19 @@ class Accumulator : public BatchSource {
     kRefused,           ///< never: see `refusal`
   };
   /// Takes `record` and `done` only when it answers kGathered or kOpenedOrClosed.
-  Verdict append(Time now, int64_t wall_ms, const Record& record, Callback& done, Error& refusal);
+  Verdict append(Time now, int64_t wall_ms, const Record& record, Callback& done, Error& refusal,
+                 const AppendIf* condition = nullptr);
   /// Like append(), for a batch from a log, which is the value of a record with a partition.
   Verdict append_stored(Time now, Record& batch, std::vector<Callback>& done, Error& refusal);
   void set_partitions(const std::string& topic, Partitioning partitioning,
                       std::set<uint32_t> unavailable) override;
   void forget_topic(const std::string& topic) override;
   /// Counts a record that must wait for its topic's metadata. kGathered, kFull or kRefused.
-  Verdict reserve(const Record& record, Error& refusal);
+  Verdict reserve(const Record& record, Error& refusal, const AppendIf* condition = nullptr);
   /// Like append(), but never kFull. The reservation ends if it takes the record.
-  Verdict append_reserved(Time since, const Record& record, Callback& done, Error& refusal);
-  void fail_reserved(const Record& record);
+  Verdict append_reserved(Time since, const Record& record, Callback& done, Error& refusal,
+                          const AppendIf* condition = nullptr);
+  void fail_reserved(const Record& record, const AppendIf* condition = nullptr);
   /// Closes what is open, so that it leaves without waiting for linger.
   void close_open();
 
@@ -121,6 +137,7 @@ class Accumulator : public BatchSource {
   };
   struct Topic {
     TopicId id;
+    std::optional<wire::Partitioner> key_partitioner;
     std::vector<Partition*> partitions;
     std::set<uint32_t> unavailable;  ///< never all of them
     uint32_t sticky = 0;             ///< the partition of records without a key
@@ -129,9 +146,18 @@ class Accumulator : public BatchSource {
   };
 
   Verdict place(Time now, const Record& record, const RecordView& view, Callback& done,
-                Error& refusal, bool is_reserved);
+                Error& refusal, bool is_reserved, const AppendIf* condition);
+  Verdict add_conditional(Time now, Topic& topic, const Record& record, const RecordView& view,
+                          const AppendIf& condition, Callback& done, Error& refusal,
+                          bool is_reserved);
+  /// What decides the partition of a record that names none.
+  static std::optional<std::string_view> placing_name(const Topic& topic, const Record& record);
   bool is_too_large(size_t bytes, Error& refusal) const;
-  void count_accepted(const Record& record);
+  void count_accepted(const Record& record, const AppendIf* condition = nullptr);
+  bool has_too_many_batches() const {
+    return config_.max_in_flight_batches != 0 &&
+           unfinished_.size() >= config_.max_in_flight_batches;
+  }
   Partition* choose(Topic& topic, const Record& record, Error& refusal);
   Partition* stick(Topic& topic, Time now, size_t bytes) const;
   Verdict add(Time now, Partition& partition, const Record& record, const RecordView& view,

@@ -60,6 +60,11 @@ void ProducerCore::on_item(const SentItem& item, const wire::ProduceAnswer* answ
     failed(queue, item, whole, !clearly_not, false);
   } else if (!mine->error) {
     written(queue, item, mine);
+  } else if (mine->refusal) {
+    on_refusal(queue, item, *mine);
+  } else if (mine->term != Term{}) {
+    queue.term = mine->term;
+    failed(queue, item, public_error(*mine->error, queue.leader), false, true);
   } else {
     on_item_error(queue, item, *mine->error);
   }
@@ -78,8 +83,12 @@ void ProducerCore::on_item_error(Queue& queue, const SentItem& item, const wire:
   }
   if (is_numbered() && is_out_of_step(error.code)) return out_of_step(queue, item, error);
   // Not found: a broker may lag behind the catalog; metadata decides whether the topic is gone.
-  bool final =
-      maybe ? false : !is_retriable(error.code) && error.code != strandlog::Code::kNotFound;
+  // It also decides whether the topic has an index of keys.
+  const bool may_lag =
+      error.code == strandlog::Code::kNotFound ||
+      (error.code == strandlog::Code::kUnsupported &&
+       std::ranges::any_of(queue.batches, [](const Batch& batch) { return batch.needs_index; }));
+  const bool final = !maybe && !is_retriable(error.code) && !may_lag;
   if (final) {
     refused(queue, item, std::move(shown));
   } else {
@@ -106,7 +115,8 @@ void ProducerCore::written(Queue& queue, const SentItem& item,
 
 // Records are packed as the producer likes, not as the topic does.
 bool ProducerCore::may_be_split(const Batch& batch, const Error& error) {
-  return error.code == Code::kTooLarge && batch.records > 1 && batch.ids > 1;
+  return error.code == Code::kTooLarge && batch.records > 1 && batch.ids > 1 && !batch.condition &&
+         batch.places.empty();
 }
 
 // An item is refused as a whole. With several batches in it the guilty one is found by sending
@@ -125,6 +135,7 @@ void ProducerCore::refused(Queue& queue, const SentItem& item, Error error) {
     queue.backoff.reset();  // nothing to wait for, and there may be many halves
     return failed(queue, item, std::move(error), false, true);
   }
+  router_.doubt(queue.where.topic);  // its rules for keys may have changed
   batch->state = State::kRefused;
   error.written = batch->maybe_written ? Written::kMaybe : Written::kNo;
   batch->error = std::move(error);
@@ -193,8 +204,18 @@ void ProducerCore::advance(Queue& queue) {
 
 void ProducerCore::complete(Queue& queue, Batch& batch) {
   bool good = batch.state == State::kDone;
-  (good ? settled_.acked : settled_.failed) += batch.records;
-  (good ? queue.acked : queue.failed) += batch.records;
+  const uint64_t gathered = batch.places.empty() ? batch.records : batch.places.size();
+  // A duplicate of a stored record has succeeded, whatever has become of the others.
+  const auto is_acked = [&](const Place& place) { return good || place.record < 0; };
+  uint64_t acked = good && batch.places.empty() ? gathered : 0;
+  for (const Place& place : batch.places) {
+    acked += is_acked(place) ? 1 : 0;
+    settled_.duplicates += is_acked(place) && place.is_duplicate ? 1 : 0;
+  }
+  settled_.acked += acked;
+  settled_.failed += gathered - acked;
+  queue.acked += acked;
+  queue.failed += gathered - acked;
   if (!good)
     LOG(kDebug, "records failed", kv("topic", queue.where.topic),
         kv("partition", queue.where.partition), kv("records", batch.records),
@@ -204,9 +225,10 @@ void ProducerCore::complete(Queue& queue, Batch& batch) {
   settled_.memory_bytes += batch.memory_bytes;
   for (size_t i = 0; i < batch.callbacks.size(); ++i) {
     if (!batch.callbacks[i]) continue;
-    if (good) {
-      int64_t offset = batch.offset < 0 ? -1 : batch.offset + static_cast<int64_t>(i);
-      batch.callbacks[i](Ack{queue.where.partition, offset});
+    Place place = batch.places.empty() ? Place{static_cast<int32_t>(i)} : batch.places[i];
+    if (is_acked(place)) {
+      if (place.record >= 0 && batch.offset >= 0) place.offset = batch.offset + place.record;
+      batch.callbacks[i](Ack{queue.where.partition, place.offset, place.is_duplicate});
     } else {
       batch.callbacks[i](batch.error);
     }

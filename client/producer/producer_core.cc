@@ -139,6 +139,8 @@ void ProducerCore::enqueue(GatheredBatch gathered) {
   batch.callbacks = std::move(gathered.callbacks);
   batch.callbacks.shrink_to_fit();
   batch.hashed_for = gathered.hashed_for;
+  batch.needs_index = gathered.needs_index;
+  batch.condition = gathered.condition;
   batch.expires = gathered.opened.plus_ms(config_.delivery_timeout.count());
   const ProducerStamp stamp = next_stamp(queue, batch.records);
   auto bytes = is_stored ? as_own_batch(gathered.stored, stamp) : packed(gathered.builder, stamp);
@@ -217,6 +219,7 @@ std::map<std::string, std::vector<Slot>> ProducerCore::sendable(Time now) {
     Queue& queue = queues_[slot];
     follow_topic(queue.where.topic);
     refuse_misplaced(queue);
+    refuse_unindexed(queue);
     if (auto gone = router_.why_gone(queue.where)) {
       fail_gone(queue, std::move(*gone));
       continue;
@@ -265,6 +268,8 @@ bool ProducerCore::pack(Slot slot, Outgoing& outgoing, wire::ProduceRequest& req
   Queue& queue = queues_[slot];
   const TopicRoute* route = router_.topic(queue.where.topic);
   if (route == nullptr) return false;
+  wire::ProduceRequest::Item packed_item{
+      {route->id, static_cast<uint32_t>(queue.where.partition)}, 0, queue.attempt};
   size_t place = 0;
   for (Batch& batch : queue.batches) {
     if (is_numbered() && place++ >= wire::kProducerWindow) break;
@@ -272,6 +277,8 @@ bool ProducerCore::pack(Slot slot, Outgoing& outgoing, wire::ProduceRequest& req
       if (is_numbered() && !item.batches.empty()) break;  // those of an item follow one another
       continue;
     }
+    // A broker of an earlier version would ignore its condition.
+    if (batch.needs_index && !route->key_partitioner) break;
     bool fits = bytes == 0 || bytes + batch.packed.size() <= config_.max_request_size;
     if (!fits || outgoing.blobs.size() >= kMaxFrames) break;
     // Several large ones at once would exceed the broker's limit on a connection's backlog.
@@ -283,6 +290,14 @@ bool ProducerCore::pack(Slot slot, Outgoing& outgoing, wire::ProduceRequest& req
     bool alone = batch.id < queue.alone_until;
     if (alone && (!item.batches.empty() || queue.requests > 0)) break;
     batch.state = State::kSent;
+    restamp(batch);
+    packed_item.needs_index |= batch.needs_index;
+    if (batch.condition)
+      packed_item.conditions.push_back(
+          {packed_item.frames, *batch.condition == kNoRecord
+                                   ? wire::kAbsentKey
+                                   : Offset{static_cast<uint64_t>(*batch.condition)}});
+    ++packed_item.frames;
     bytes += batch.packed.size();
     outgoing.blobs.push_back(batch.packed);
     item.batches.push_back({batch.id, batch.records});
@@ -290,8 +305,11 @@ bool ProducerCore::pack(Slot slot, Outgoing& outgoing, wire::ProduceRequest& req
   }
   if (item.batches.empty()) return false;
   item.topic = route->id;
-  wire::TopicPartition where{route->id, static_cast<uint32_t>(queue.where.partition)};
-  request.items.push_back({where, static_cast<uint32_t>(item.batches.size()), queue.attempt});
+  // Without a response, it would never learn of a new term.
+  if (config_.acks != Acks::kNone) follow_term(queue, *route);
+  packed_item.term = queue.term;
+  item.names_term = queue.term != Term{};
+  request.items.push_back(std::move(packed_item));
   ++queue.requests;
   queue.leader = outgoing.address;
   return true;

@@ -67,6 +67,12 @@ class ProducerCore {
   enum class State { kUnsent, kSent, kDone, kRefused };
   /// One gathered batch has this many ids here: halves of halves need some of their own.
   static constexpr uint64_t kIdsOfBatch = 1u << 20;
+  /// What has become of a record, in a batch that had duplicates.
+  struct Place {
+    int32_t record = -1;  ///< its position in `packed`, or that of the one that it repeats
+    int64_t offset = -1;  ///< without such a position: of the stored record with its ID
+    bool is_duplicate = false;
+  };
   struct Batch {
     uint64_t id = 0;  ///< the first of its `ids`
     uint64_t ids = kIdsOfBatch;
@@ -81,6 +87,10 @@ class ProducerCore {
     bool maybe_written = false;  ///< sent before, without a clear "not written"
     int64_t offset = -1;         ///< kDone
     Error error;                 ///< kRefused
+    bool needs_index = false;
+    std::optional<int64_t> condition;
+    std::vector<Place> places;            ///< as gathered; empty while `packed` has them all
+    std::optional<int32_t> new_sequence;  ///< `packed` gets it before it is sent again
   };
   struct Queue {
     Slot slot = 0;
@@ -102,6 +112,8 @@ class ProducerCore {
     std::optional<uint32_t> told_attempt;
     std::string leader;              ///< it was last sent to
     uint64_t acked = 0, failed = 0;  ///< records
+    Term term;         ///< that its items name; 0 unless the topic has an index of keys
+    Term routed_term;  ///< the last one that the router has told
   };
   struct SentBatch {
     uint64_t id = 0;
@@ -111,6 +123,7 @@ class ProducerCore {
     Slot slot = 0;
     TopicId topic;  ///< of that name when it was sent: another one may have it by now
     std::vector<SentBatch> batches;
+    bool names_term = false;
   };
   struct Sent {
     std::string address;
@@ -145,6 +158,13 @@ class ProducerCore {
   void on_item_error(Queue& queue, const SentItem& item, const wire::WireError& error);
   void written(Queue& queue, const SentItem& item, const wire::ProduceAnswer::Item* answer);
   void refused(Queue& queue, const SentItem& item, Error error);
+  // producer_keys.cc
+  /// Fails the batches that need an index which the topic does not have.
+  void refuse_unindexed(Queue& queue);
+  static void follow_term(Queue& queue, const TopicRoute& route);
+  void on_refusal(Queue& queue, const SentItem& item, const wire::ProduceAnswer::Item& answer);
+  strandlog::Result<void> remove_duplicates(Batch& batch, const wire::KeyRefusal& refusal) const;
+  static void restamp(Batch& batch);
   static bool may_be_split(const Batch& batch, const Error& error);
   strandlog::Result<void> split(Queue& queue, Batch& first);
   void failed(Queue& queue, const SentItem& item, Error error, bool maybe, bool at_once);

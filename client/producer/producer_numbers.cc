@@ -57,6 +57,7 @@ void ProducerCore::stamp_again(Queue& queue) {
   for (Batch& batch : queue.batches) {
     if (batch.state == State::kDone || batch.state == State::kRefused) continue;
     batch.packed = Bytes::take(restamped(batch.packed, next_stamp(queue, batch.records)));
+    batch.new_sequence.reset();
     batch.maybe_written = false;
   }
 }

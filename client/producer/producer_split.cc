@@ -29,6 +29,7 @@ strandlog::Result<void> ProducerCore::split(Queue& queue, Batch& first) {
   second.settles = std::exchange(first.settles, false);
   second.expires = first.expires;
   second.hashed_for = first.hashed_for;
+  second.needs_index = first.needs_index;
   second.maybe_written = first.maybe_written;
   if (!first.callbacks.empty()) {
     first.callbacks.resize(first.records);  // there are as many as up to the last that has one

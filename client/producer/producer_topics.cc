@@ -12,14 +12,16 @@ void ProducerCore::follow_topic(const std::string& topic) {
   const TopicRoute* route = router_.topic(topic);
   if (route == nullptr) return;
   const auto& [known, until] = published_[topic];
-  if (now_ >= until || known.topic != route->id || known.partitions != route->partitions.size())
+  if (now_ >= until || known.topic != route->id || known.partitions != route->partitions.size() ||
+      known.key_partitioner != route->key_partitioner)
     publish_partitions(topic);
 }
 
 void ProducerCore::publish_partitions(const std::string& topic) {
   const TopicRoute* route = router_.topic(topic);
   if (route == nullptr) return;
-  const Partitioning partitioning{static_cast<uint32_t>(route->partitions.size()), route->id};
+  const Partitioning partitioning{static_cast<uint32_t>(route->partitions.size()), route->id,
+                                  route->key_partitioner};
   std::set<uint32_t> unavailable;
   for (uint32_t number = 0; number < partitioning.partitions; ++number) {
     const std::string leader = router_.leader_of(topic, number);

@@ -23,9 +23,8 @@ struct ReadContext {
   milliseconds patience;
 };
 
-/// To merge, it keeps the records that arrive before they are needed, up to about 64 MiB or 256 KiB
-/// for each partition. Beyond that, it pauses the partitions that are ahead.
-class RangeReader {
+/// Gives the records of ranges, at most one for each partition.
+class RangeSource {
  public:
   /// Its pointers are valid until the next call, and the record may be moved from.
   struct Step {
@@ -44,15 +43,28 @@ class RangeReader {
     int64_t offset = 0;
   };
 
+  RangeSource() = default;
+  RangeSource(const RangeSource&) = delete;
+  RangeSource& operator=(const RangeSource&) = delete;
+  virtual ~RangeSource() = default;
+
+  virtual Result<Step> next() = 0;
+  /// Gives nothing more of the range of the last step.
+  virtual void drop_range() = 0;
+};
+
+/// To merge, it keeps the records that arrive before they are needed, up to about 64 MiB or 256 KiB
+/// for each partition. Beyond that, it pauses the partitions that are ahead.
+class RangeReader final : public RangeSource {
+ public:
   RangeReader(const ReadContext& context, ReplayOrder order) : context_(context), order_(order) {}
 
   /// Call it once, with at most one range for each partition. For `gives_batches`, see
   /// whole_batch.h; the ranges must then end between batches.
   Result<void> open(const std::vector<ReplayRange>& ranges, bool gives_batches = false);
   /// kTimeout if nothing that it needs arrives in time, unless open transactions are the cause.
-  Result<Step> next();
-  /// Gives nothing more of the range of the last step.
-  void drop_range();
+  Result<Step> next() override;
+  void drop_range() override;
 
  private:
   struct Lane {

@@ -38,7 +38,7 @@ Result<void> RecordCopier::send(ConsumedRecord& record) {
               record.timestamp_ms};
   if (keeps_partitions()) {
     copy.partition = record.where.partition;
-  } else if (copy.key && spec_.partitioner) {
+  } else if (copy.key && spec_.partitioner && !planner_.target().value().has_key_index) {
     copy.partition = spec_.partitioner(*copy.key, planner_.target().value().partitions);
   }
   if (spec_.mark_origin)

@@ -16,8 +16,10 @@ class RecordCopier {
 
   /// For an exactly-once replay, this fences every earlier run of the name.
   Result<void> open();
+  /// A target with an index of keys decides where they belong.
   bool keeps_partitions() const {
-    return planner_.target()->partitions == planner_.source().partitions;
+    return planner_.target()->partitions == planner_.source().partitions &&
+           !planner_.target()->has_key_index;
   }
   /// It takes the record's fields. After a copy is known to be refused, it sends no other.
   Result<void> send(ConsumedRecord& record);
@@ -29,6 +31,7 @@ class RecordCopier {
   Result<void> close();
 
   uint64_t acknowledged() const { return producer_ ? producer_->totals().acked : 0; }
+  uint64_t duplicates() const { return producer_ ? producer_->totals().duplicates : 0; }
   /// By the source's partition, the first record that has not arrived. It is final after close().
   std::map<int32_t, int64_t> refused() const;
 

@@ -5,6 +5,7 @@
 
 #include "client/consumer/whole_batch.h"
 #include "client/lookup/transaction_session.h"
+#include "client/replay/key_range_reader.h"
 #include "client/rpc/error.h"
 
 namespace strandlog::client {
@@ -97,17 +98,33 @@ Result<void> ReplayRun::read_all() {
   return {};
 }
 
-Result<void> ReplayRun::read(const std::vector<ReplayRange>& ranges) {
-  using Kind = RangeReader::Step::Kind;
+Result<std::unique_ptr<RangeSource>> ReplayRun::open_source(
+    const std::vector<ReplayRange>& ranges) {
+  // The index has only the leader's committed records.
+  if (!spec_.keys.empty() && planner_.source().has_key_index && spec_.consumer.copy_at.empty() &&
+      spec_.consumer.isolation_level == IsolationLevel::kReadCommitted &&
+      (spec_.beyond_end != ReplaySpec::Beyond::kWait || spec_.to.kind != Bound::Kind::kOffset)) {
+    auto by_keys = std::make_unique<KeyRangeReader>(runtime_, spec_, ranges);
+    if (by_keys->open(planner_.source().id).ok())
+      return std::unique_ptr<RangeSource>(std::move(by_keys));
+  }
   // If each copy stays in its partition, nobody can see in which order the partitions were read.
   const bool needs_order =
       !is_rehearsal_ && (!copier_ || !copier_->keeps_partitions() || pace_.is_limited());
-  RangeReader reader(context_, needs_order || spec_.limit ? spec_.order : ReplayOrder::kArrival);
-  TRY(reader.open(ranges, copies_whole_batches()));
+  auto reader = std::make_unique<RangeReader>(
+      context_, needs_order || spec_.limit ? spec_.order : ReplayOrder::kArrival);
+  TRY(reader->open(ranges, copies_whole_batches()));
+  return std::unique_ptr<RangeSource>(std::move(reader));
+}
+
+Result<void> ReplayRun::read(const std::vector<ReplayRange>& ranges) {
+  using Kind = RangeSource::Step::Kind;
+  ASSIGN(const std::unique_ptr<RangeSource> source, open_source(ranges));
+  RangeSource& reader = *source;
   for (Progress& progress : progress_) progress.records = 0;
   while (!has_enough()) {
     if (runtime_.interrupted()) return interrupted_error(Written::kMaybe);
-    ASSIGN(const RangeReader::Step step, reader.next());
+    ASSIGN(const RangeSource::Step step, reader.next());
     const ReplayRange& range = ranges[step.range];
     switch (step.kind) {
       case Kind::kRecord:
@@ -159,7 +176,7 @@ Result<std::vector<ReplayRange>> ReplayRun::extended(std::vector<ReplayRange> ra
 }
 
 // If a name's position passed the gap, the next run would call the replay complete.
-void ReplayRun::take_gap(RangeReader& reader, size_t index, const ReplayRange& range,
+void ReplayRun::take_gap(RangeSource& reader, size_t index, const ReplayRange& range,
                          const ConsumerEvent& event) {
   ReplayGap gap = unreadable_gap(range.where, event.offset, event.next, event.error);
   if (!spec_.name.empty() && !spec_.skip_deleted) {
@@ -172,7 +189,7 @@ void ReplayRun::take_gap(RangeReader& reader, size_t index, const ReplayRange& r
   add_gap(std::move(gap));
 }
 
-Result<void> ReplayRun::take(RangeReader& reader, size_t range, ConsumedRecord& record) {
+Result<void> ReplayRun::take(RangeSource& reader, size_t range, ConsumedRecord& record) {
   Progress& progress = progress_[range];
   const int64_t records = records_in(record);
   progress.records += static_cast<uint64_t>(records);
@@ -270,7 +287,8 @@ Result<void> ReplayRun::save() {
   if (is_transactional_) {
     may_save_ = false;
     if (!moved_.empty()) TRY(copier_->commit(take_moved()));
-    receipt_.written = given_;
+    receipt_.duplicates = copier_->duplicates();
+    receipt_.written = given_ - receipt_.duplicates;
     // A slow or throttled target must take a transaction's copies well within its timeout.
     const Time begun = next_save_.plus_ms(-kSaveEveryMs), now = runtime_.now();
     if (std::exchange(unsaved_bytes_, 0) >= max_unsaved_bytes_ && now < next_save_)
@@ -326,16 +344,20 @@ Result<void> ReplayRun::finish() {
     return {};
   }
   const Result<void> closed = copier_ ? copier_->close() : Result<void>();
-  if (copier_) receipt_.written = copier_->acknowledged();
+  if (copier_) {
+    receipt_.duplicates = copier_->duplicates();
+    receipt_.written = copier_->acknowledged() - receipt_.duplicates;
+  }
   ASSIGN(const Offsets confirmed, confirm(true));
   if (may_save_) {
     TRY(write_position(confirmed));
     TRY(writer_->close());
   }
   if (!closed.ok()) return closed.error();
-  if (receipt_.written == given_) return {};
+  const uint64_t arrived = receipt_.written + receipt_.duplicates;
+  if (arrived == given_) return {};
   return public_error(strandlog::Code::kTimeout,
-                      std::to_string(given_ - receipt_.written) + " records were not processed",
+                      std::to_string(given_ - arrived) + " records were not processed",
                       Written::kMaybe);
 }
 

@@ -36,11 +36,12 @@ class ReplayRun {
 
   Result<void> begin();
   Result<void> read_all();
+  Result<std::unique_ptr<RangeSource>> open_source(const std::vector<ReplayRange>& ranges);
   Result<void> read(const std::vector<ReplayRange>& ranges);
   Result<std::vector<ReplayRange>> extended(std::vector<ReplayRange> ranges) const;
-  void take_gap(RangeReader& reader, size_t index, const ReplayRange& range,
+  void take_gap(RangeSource& reader, size_t index, const ReplayRange& range,
                 const ConsumerEvent& event);
-  Result<void> take(RangeReader& reader, size_t range, ConsumedRecord& record);
+  Result<void> take(RangeSource& reader, size_t range, ConsumedRecord& record);
   Result<void> deliver(size_t range, ConsumedRecord& record, int64_t records);
   bool copies_whole_batches() const;
   Result<void> wait_for_turn(const ConsumedRecord& record);

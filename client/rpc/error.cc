@@ -41,6 +41,7 @@ STRANDLOG_SAME_CODE(kLost);
 STRANDLOG_SAME_CODE(kOutOfSequence);
 STRANDLOG_SAME_CODE(kFenced);
 STRANDLOG_SAME_CODE(kUnknownProducer);
+STRANDLOG_SAME_CODE(kConditionFailed);
 #undef STRANDLOG_SAME_CODE
 
 }  // namespace
@@ -76,6 +77,10 @@ Error no_topic(const std::string& name, const wire::MetadataAnswer& answer) {
       return public_error(*topic.error, "");
   }
   return no_topic(name);
+}
+
+Error no_key_index(const std::string& topic) {
+  return public_error(strandlog::Code::kUnsupported, wire::no_key_index_text(topic));
 }
 
 Error no_group_permission() {
@@ -116,6 +121,7 @@ bool certainly_not_written(strandlog::Code code) {
     case strandlog::Code::kOutOfSequence:
     case strandlog::Code::kFenced:
     case strandlog::Code::kUnknownProducer:
+    case strandlog::Code::kConditionFailed:
       return true;
     case strandlog::Code::kInternal:
     case strandlog::Code::kTimeout:

@@ -42,6 +42,7 @@ Error topic_replaced(const std::string& name);
 Error no_partition(const std::string& name, size_t partitions, int64_t number);
 
 /// kDenied, for a user who may not see the topic of the groups.
+Error no_key_index(const std::string& topic);
 Error no_group_permission();
 
 /// True when a broker that answers a produce request with `code` has certainly not appended it.

@@ -44,6 +44,7 @@ template Result<wire::QueueHeartbeatAnswer> body_of(const Reply&, const std::str
 template Result<wire::DescribeGroupsAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::TrimAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::ProduceAnswer> body_of(const Reply&, const std::string&);
+template Result<wire::ReadKeysAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::DoneAnswer> body_of(const Reply&, const std::string&);
 template Result<wire::MetadataAnswer> body_of(AnyReply);
 template Result<wire::DoneAnswer> body_of(AnyReply);

@@ -18,6 +18,8 @@ PartitionRoute newer(const PartitionRoute& before, const PartitionRoute& told) {
 
 void merge(const wire::MetadataAnswer::Topic& topic, std::optional<TopicRoute>& known) {
   TopicRoute route{topic.id, topic.name, {}};
+  if (!topic.key_partitioner.empty())
+    route.key_partitioner = wire::partitioner_named(topic.key_partitioner);
   for (const auto& partition : topic.partitions) {
     if (partition.partition != route.partitions.size()) return;  // not dense: not to be trusted
     PartitionRoute next{partition.group, partition.leader, partition.term, false};
@@ -206,6 +208,13 @@ void Router::absorb_topic(const wire::MetadataAnswer::Topic& topic, uint64_t cat
   } else {
     merge(topic, told.route);
   }
+}
+
+std::optional<Error> Router::why_not_indexed(const std::string& topic, Time since) {
+  const Told* told = find(topic);
+  if (told != nullptr && told->asked_at >= since) return no_key_index(topic);
+  wanted_.try_emplace(topic);
+  return std::nullopt;
 }
 
 uint64_t Router::lookup(Time now, const std::string& name, size_t partitions, Time deadline,

@@ -25,7 +25,14 @@ struct PartitionRoute {
 struct TopicRoute {
   TopicId id;
   std::string name;
-  std::vector<PartitionRoute> partitions;  ///< by number
+  std::vector<PartitionRoute> partitions;                 ///< by number
+  std::optional<wire::Partitioner> key_partitioner = {};  ///< if it has an index of keys
+
+  uint32_t partition_of(std::string_view key) const {
+    return wire::KeyPlacement{key_partitioner.value_or(wire::Partitioner::kMurmur2),
+                              static_cast<uint32_t>(partitions.size())}
+        .partition_of(key);
+  }
 };
 
 /// Brokers make no topic with a longer name.
@@ -50,6 +57,9 @@ class Router {
   std::optional<Error> why_gone(const TopicPartition& where);
   /// kNotFound when that name is of another topic than `id` by now; none when `id` is nil.
   std::optional<Error> why_replaced(const std::string& topic, const TopicId& id) const;
+  /// For a topic whose route shows no index of keys: nothing until metadata that was requested
+  /// from `since` on confirms that.
+  std::optional<Error> why_not_indexed(const std::string& topic, Time since);
   /// The leader's client address; empty: unknown.
   std::string leader_of(const std::string& topic, uint32_t partition) const;
   /// "; …" with the known reason why this partition has no usable leader, for an error's text.

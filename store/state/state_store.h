@@ -59,7 +59,7 @@ struct StatePage {
   bool more = false;
 };
 
-/// Used by one thread.
+/// Used by one thread. Others may call get(), if the store is on a disk.
 ///
 /// *After a crash* (the object goes without flush()) each machine stands at some index that it was
 /// at before, with exactly the rows it had there: never a mixture of two, never before what the

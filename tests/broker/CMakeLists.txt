@@ -33,6 +33,7 @@ strandlog_test(broker_test
     compaction/cleaner_test.cc
     compaction/key_map_test.cc
     compaction/schedule_test.cc
+    keys/key_index_test.cc
     controller/catalog_operations_test.cc
     controller/confirmed_reads_test.cc
     controller/control_plane_test.cc

@@ -105,6 +105,12 @@ class Cases {
   List<wire::CountRecordsRequest> of(Type<wire::CountRecordsRequest>) const {
     return {{{{{where}}}, {topic(kDescribe)}}};
   }
+  List<wire::ReadKeysRequest> of(Type<wire::ReadKeysRequest>) const {
+    return {{{{{where}}}, {topic(kRead)}}};
+  }
+  List<wire::ReportKeyChecks> of(Type<wire::ReportKeyChecks>) const {
+    return {reaching(wire::ReportKeyChecks{{{where, {}}}}, cluster(kAll), Code::kDenied)};
+  }
   List<wire::DescribePartitionsRequest> of(Type<wire::DescribePartitionsRequest>) const {
     return {{{{where}}, {topic(kDescribe)}}, {{{wire::TopicPartition{}}}, {cluster(kDescribe)}}};
   }

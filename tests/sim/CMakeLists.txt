@@ -42,6 +42,8 @@ add_library(sim STATIC
   plan.cc
   program.cc
   job_workload.cc
+  key_history.cc
+  key_workload.cc
   reminder_workload.cc
   queue_workload.cc
   backup_checker.cc
@@ -74,6 +76,7 @@ strandlog_test(sim_test
     ageing_test.cc
     balance_test.cc
     bank_test.cc
+    keys_test.cc
     bounds_test.cc
     broker_test.cc
     catalog_test.cc

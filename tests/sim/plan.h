@@ -75,7 +75,8 @@ struct Plan {
   int64_t claimed_age_ms = 0;  ///< records say that they are so old
   bool topics_come_and_go = false;
   bool has_kafka_clients = false;
-  bool has_bank = false;  ///< see BankWorkload
+  bool has_bank = false;   ///< see BankWorkload
+  bool has_keys = false;   ///< see KeyWorkload
   bool has_queue = false;  ///< see QueueWorkload
   bool is_tiered = false;  ///< see TierWorkload
   /// One broker has less space than the others, which can hold everything without it.

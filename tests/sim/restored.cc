@@ -2,6 +2,7 @@
 
 #include "store/archive/restore_point.h"
 #include "tests/sim/client_process.h"
+#include "tests/sim/key_workload.h"
 
 namespace strandlog::sim {
 namespace {
@@ -43,12 +44,13 @@ bool restore_through_crashes(SimCluster& cluster, SimBucket& bucket, const store
 
 /// False if it should be tried again.
 bool read_restored(SimCluster& cluster, client::Client& client, const Place& where,
-                   Restored::Partition& partition) {
+                   uint32_t partitions, Restored::Partition& partition) {
   auto consumer = client.consumer({}).value();
-  if (!client.producer({})
-           .value()
-           .send_sync({where.topic, where.partition, kProbe, "", {}, {}})
-           .ok())
+  std::string probe = kProbe;  // an indexed topic takes only the partition's own keys
+  while (std::cmp_not_equal(wire::KeyPlacement{.partitions = partitions}.partition_of(probe),
+                            where.partition))
+    probe += '.';
+  if (!client.producer({}).value().send_sync({where.topic, where.partition, probe, ""}).ok())
     return false;
   const auto ends = consumer.ends({where});
   if (!ends.ok()) return false;
@@ -58,10 +60,26 @@ bool read_restored(SimCluster& cluster, client::Client& client, const Place& whe
     const auto polled = consumer.poll();
     if (!polled.ok()) return false;
     for (const client::ConsumedRecord& record : polled->records)
-      if (record.key != kProbe) partition.records[record.offset] = record;
+      if (record.key != probe) partition.records[record.offset] = record;
     for (const client::ConsumerEvent& event : polled->events) {
       if (event.error.retry != client::Retry::kSafe) cluster.violated(event.error.text);
     }
+  }
+  return true;
+}
+
+/// False if it should be tried again.
+bool compare_lookups(SimCluster& cluster, client::Client& client,
+                     const Restored::Partition& partition) {
+  std::map<std::string, int64_t> last_offsets;
+  for (const auto& [offset, record] : partition.records)
+    last_offsets[record.key.value()] = record.value ? offset : client::kNoRecord;
+  auto reader = client.key_reader().value();
+  for (const auto& [key, offset] : last_offsets) {
+    const auto found = reader.get(KeyWorkload::kTopic, key);
+    if (!found.ok()) return false;
+    if ((*found ? found->value().offset : client::kNoRecord) != offset)
+      cluster.violated("I72: the lookup of " + key + " differs from the restored log");
   }
   return true;
 }
@@ -74,7 +92,12 @@ bool read_restored(SimCluster& cluster, client::Client& client, const store::Res
     names.push_back(topic.name);
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const Place where{topic.name, static_cast<int32_t>(i)};
-      if (!read_restored(cluster, client, where, restored.partitions[where])) return false;
+      if (!read_restored(cluster, client, where, static_cast<uint32_t>(topic.partitions.size()),
+                         restored.partitions[where]))
+        return false;
+      if (topic.name == KeyWorkload::kTopic &&
+          !compare_lookups(cluster, client, restored.partitions[where]))
+        return false;
     }
   }
   const auto groups = client.admin().list_groups();

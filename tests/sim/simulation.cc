@@ -8,6 +8,7 @@
 #include "tests/sim/job_workload.h"
 #include "tests/sim/kafka_consumers.h"
 #include "tests/sim/kafka_workload.h"
+#include "tests/sim/key_workload.h"
 #include "tests/sim/location_faults.h"
 #include "tests/sim/queue_workload.h"
 #include "tests/sim/reminder_workload.h"
@@ -69,6 +70,7 @@ class Life {
     if (is_well() && kafka_) kafka_->finish();
     if (is_well() && kafka_consumers_) kafka_consumers_->finish();
     if (is_well() && bank_) bank_->finish();
+    if (is_well() && keys_) keys_->finish();
     if (is_well() && queue_) queue_->finish();
     if (is_well() && jobs_) finish_jobs();
     if (is_well() && reminders_) reminders_->finish();
@@ -134,6 +136,10 @@ class Life {
       jobs_.emplace(cluster_, plan_.seed + 10, plan_.replication, 1500);
     if (is_well() && plan_.has_queue)
       reminders_.emplace(cluster_, plan_.seed + 12, plan_.replication, 1500);
+    if (is_well() && plan_.has_keys)
+      keys_.emplace(cluster_, plan_.seed + 13,
+                    KeyWorkload::Options{static_cast<KeyWorkload::Cleanup>(plan_.seed % 3),
+                                         plan_.replication, 500, !options_of(plan_).clocks_drift});
     if (is_well() && plan_.is_tiered) tiers_.emplace(cluster_, *bucket_, plan_.seed + 8);
     cluster_.note(knobs_of(plan_.config));
     if (const auto& small = plan_.small_broker) {
@@ -269,6 +275,7 @@ class Life {
   std::optional<KafkaWorkload> kafka_;
   std::optional<KafkaConsumers> kafka_consumers_;
   std::optional<BankWorkload> bank_;
+  std::optional<KeyWorkload> keys_;
   std::optional<QueueWorkload> queue_;
   std::optional<JobWorkload> jobs_;
   std::optional<ReminderWorkload> reminders_;

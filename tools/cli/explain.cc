@@ -96,6 +96,9 @@ constexpr Explanation kExplanations[] = {
     {Code::kUnknownProducer,
      "The partition no longer knows this producer ID: it expires after a day without records.",
      "The producer continues automatically with a new epoch."},
+    {Code::kConditionFailed,
+     "The key's last offset is not the expected one, so nothing was stored.",
+     "Read the key again with strandlog get, and repeat the append with its offset."},
 };
 
 /// "not-found" of "error[not-found]: …"

@@ -6,6 +6,9 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
+#include "base/bytes.h"
+#include "base/decimal.h"
+#include "base/endian.h"
 #include "base/printable.h"
 #include "wire/decoding/json_text.h"
 
@@ -151,6 +154,25 @@ bool FieldMatcher::matches_binary(const ShownField& field) const {
   if (!text_.empty() && text_ == field.integer()) return true;
   if (field.bytes() == from_base64_ || field.bytes() == from_hex_) return true;
   return from_hex_ && from_hex_->size() > 1 && has(field.bytes(), *from_hex_);
+}
+
+std::vector<std::string> FieldMatcher::index_keys() const {
+  if (!is_exact_ || !as_json_.empty()) return {};
+  std::vector<std::string> keys{text_};
+  for (const auto& bytes : {from_hex_, from_json_, from_base64_}) {
+    if (bytes) keys.push_back(*bytes);
+  }
+  if (const auto number = parse_decimal<int64_t>(text_)) {
+    std::array<uint8_t, sizeof *number> bytes{};
+    store_be(bytes.data(), static_cast<uint64_t>(*number));
+    for (size_t size = 1; size <= bytes.size(); size *= 2)
+      keys.emplace_back(text_of(ByteView(bytes).last(size)));
+  }
+  std::erase_if(keys, [this](const std::string& key) {
+    ShownField field(key);
+    return !matches(field);
+  });
+  return keys;
 }
 
 bool FieldMatcher::matches(ShownField& field) const {

@@ -55,6 +55,9 @@ class FieldMatcher {
   FieldMatcher(std::string text, bool is_exact);
 
   bool matches(ShownField& field) const;
+  /// The keys to look up in an index: the text, and the binary keys that are shown as it. Empty if
+  /// only a scan can find the matches, as for a part of a field, or for JSON.
+  std::vector<std::string> index_keys() const;
 
  private:
   bool has(std::string_view field, const std::string& text) const;

@@ -42,7 +42,8 @@ Result<void> plan_changes(const kafka::AlterConfigsRequest::Resource& asked,
   }
   for (const auto& [name, value] : topic.settings) {
     if (!native.set.contains(name) && name != "deletion.protection" && name != "archive.enable" &&
-        name != "accepted.corruption")
+        name != "accepted.corruption" && !name.starts_with("key.") &&
+        name != "message.id.window.ms")
       native.unset.push_back(name);
   }
   return {};

@@ -124,6 +124,7 @@ struct TopicSummary {
   uint32_t partitions = 0;
   uint32_t replication = 0;
   uint32_t leaderless = 0;
+  bool has_key_index = false;
 };
 
 struct ReplicaDescription {
@@ -161,6 +162,7 @@ struct PartitionDescription {
   uint64_t remote_bytes = 0;  ///< of a tiered partition in the archive; `bytes` are local
   int64_t local_start = 0;    ///< earlier records are only in the archive
   std::vector<LogHold> holds = {};
+  std::optional<int64_t> indexed_to = {};  ///< while the leader is building its index of keys
 };
 
 struct TopicDescription {

@@ -49,6 +49,7 @@ class Producer;
 class Consumer;
 class QueueConsumer;
 class Admin;
+class KeyReader;
 class Replay;
 struct ReplaySpec;
 struct ProducerConfig;
@@ -72,6 +73,8 @@ class STRANDLOG_API Client {
   /// Admin::list_jobs() shows `worker`, such as a host name and a process ID, instead of the client
   /// ID.
   Result<QueueConsumer> queue_consumer(const std::string& queue, const std::string& worker);
+  /// Each lookup is retried for up to `timeout`.
+  Result<KeyReader> key_reader(milliseconds timeout = milliseconds{30'000});
   /// Plans it. kOutOfRange if its start is deleted, kInvalidArgument for swapped bounds, and
   /// kConflict where the spec needs `retarget` or `force`.
   Result<Replay> replay(ReplaySpec spec);

@@ -62,7 +62,13 @@ struct Record {
   std::optional<std::string> value = {};
   std::vector<Header> headers = {};
   std::optional<int64_t> timestamp_ms = {};  ///< since 1970; else now
+  /// A message ID of 1 to 256 bytes, which needs a topic with key.index=true. If a record with this
+  /// ID was stored in the partition within message.id.window.ms, this one is not stored again. It
+  /// chooses the partition of a record without a key, and travels as kMessageIdHeader.
+  std::optional<std::string> id = {};
 };
+
+constexpr const char* kMessageIdHeader = "strandlog-id";
 
 /// From Consumer::group_metadata().
 struct GroupMetadata {
@@ -74,8 +80,9 @@ struct GroupMetadata {
 
 struct Ack {
   int32_t partition = 0;
-  int64_t offset = -1;  ///< -1: not known: with Acks::kNone; seldom also where an answer was
-                        ///< lost, and the log knows no more than that it has the record
+  int64_t offset = -1;        ///< -1: not known: with Acks::kNone; seldom also where an answer was
+                              ///< lost, and the log knows no more than that it has the record
+  bool is_duplicate = false;  ///< `offset` is that of an earlier record with the same ID
 };
 
 using Callback = std::function<void(Result<Ack>)>;
@@ -95,6 +102,7 @@ class STRANDLOG_API Producer {
     uint64_t bytes = 0;  ///< of keys and values accepted
     uint64_t requests = 0;
     uint64_t batches = 0;
+    uint64_t duplicates = 0;  ///< of `acked`: not stored again, because of their IDs
   };
   Producer(Producer&&) noexcept;
   Producer& operator=(Producer&&) noexcept;
@@ -113,6 +121,20 @@ class STRANDLOG_API Producer {
   Result<void> try_send(Record record, Callback done = {});
   /// As send(), and waits for the outcome.
   Result<Ack> send_sync(Record record);
+
+  // Conditional appends need a topic with key.index=true, Acks::kAll and enable_idempotence, and no
+  // transactional_id.
+
+  /// Stores all of the records or none: only if their key's last offset is `last_offset`, which may
+  /// be kNoRecord. They must have the same topic and key. The Ack is that of the last one, and only
+  /// that one may have an ID. If it is a duplicate, none is stored, whatever the condition says.
+  /// kConditionFailed carries the key's last offset, and affects no other record.
+  Result<void> send_if(int64_t last_offset, std::vector<Record> records, Callback done = {});
+  /// The same, but like try_send().
+  Result<void> try_send_if(int64_t last_offset, std::vector<Record> records, Callback done = {});
+  /// As send_if(), and waits for the outcome.
+  Result<Ack> send_if_sync(int64_t last_offset, std::vector<Record> records);
+
   /// Waits until everything accepted so far is completed, or kTimeout.
   Result<void> flush(milliseconds patience);
   /// Flushes, then fails what is left with kClosed (written: maybe). Every callback has run when it

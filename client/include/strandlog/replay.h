@@ -33,12 +33,13 @@ struct ReplaySpec {
 
   /// It selects the records. An error ends the run before that record.
   std::function<Result<bool>(const ConsumedRecord&)> filter = {};
-  /// A named replay with a filter needs it. Change it whenever the filter changes.
+  /// A named replay with a filter or with `keys` needs it. Change it whenever they change.
   std::string filter_name = {};
   std::optional<uint64_t> limit = {};  ///< it ends after this many matches
 
   /// The topic that gets copies with the same keys, values, headers and timestamps. They keep their
-  /// partition if both topics have equally many, and otherwise go by key. Empty: the listener.
+  /// partition if both topics have equally many, and otherwise go by key, as they always do into a
+  /// topic with key.index=true. Empty: the listener.
   std::string into = {};
   /// The partition of a key, or nothing for any. Without it, keys are placed as by Java's producer.
   std::function<std::optional<int32_t>(std::string_view key, uint32_t partitions)> partitioner = {};
@@ -59,6 +60,8 @@ struct ReplaySpec {
   /// How long it waits for a record, or for an open transaction.
   milliseconds wait_timeout{30'000};
   ConsumerConfig consumer = {};  ///< for the isolation level and the rack; without a group
+  /// Only records with one of these keys. If the topic has key.index=true, it reads no others.
+  std::vector<std::string> keys = {};
 };
 
 /// The offsets [from, to) of one partition.
@@ -102,6 +105,7 @@ struct ReplayReceipt {
   std::vector<ReplayGap> gaps;
   bool is_finished = false;  ///< it has delivered all that can be read
   bool is_complete = false;  ///< it is finished, and has no gaps
+  uint64_t duplicates = 0;   ///< not written, because the target had their message IDs
 };
 
 /// Called by Replay::run(), on its thread. An error ends the run.

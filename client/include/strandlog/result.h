@@ -48,7 +48,8 @@ enum class Code : uint16_t {
   kLost = 26,
   kOutOfSequence = 27,
   kFenced = 28,
-  kUnknownProducer = 29
+  kUnknownProducer = 29,
+  kConditionFailed = 30
 };
 
 enum class Retry { kNever, kSafe };        ///< kSafe: the same call may succeed later
@@ -59,7 +60,12 @@ struct Error {
   Retry retry = Retry::kNever;
   Written written = Written::kNo;
   std::string text;  ///< what failed, the limit, the value, the next step
+  /// With kConditionFailed: the key's last offset, or kNoRecord.
+  std::optional<int64_t> last_offset = {};
 };
+
+/// As a key's last offset: it has no record, or its last one is a tombstone.
+constexpr int64_t kNoRecord = -1;
 
 /// The stable lower-case name of a code: "not-found".
 STRANDLOG_API const char* code_name(Code code);

@@ -102,6 +102,21 @@ class ProduceTest : public BrokerOne {
                    catalog_, locator_,      health_, metrics_, reporter_.conditions()};
 };
 
+TEST_F(ProduceTest, AnItemForAnotherTermIsRefusedWithTheLeadersTerm) {
+  const Term earlier = replica().group->term();
+  lose_and_regain();
+  const Index last = replica().stored->last;
+  wire::ProduceRequest produce;
+  produce.items.push_back({.where = partition(0), .term = earlier});
+
+  produce_.handle(client(1), produce, Time{1'000'000'000}, {batch()});
+
+  const auto item = std::get<wire::ProduceAnswer>(answers().at(0).body).items.at(0);
+  EXPECT_EQ(item.error.value().code, Code::kBusy);
+  EXPECT_EQ(item.term, replica().group->term());
+  EXPECT_EQ(replica().stored->last, last);
+}
+
 class MinInSyncTest : public ProduceTest {
  protected:
   MinInSyncTest() {

@@ -42,6 +42,7 @@ constexpr Exit exit_of(Code code) {
     case Code::kDenied:
       return Exit::kDenied;
     case Code::kConflict:
+    case Code::kConditionFailed:
     case Code::kWrongIdentity:
     case Code::kLocked:
       return Exit::kConflict;
