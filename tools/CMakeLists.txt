@@ -82,6 +82,8 @@ strandlog_library(tools
     cli/records/partitioners.cc
     cli/records/following.cc
     cli/records/json_filter.cc
+    cli/records/get.cc
+    cli/records/guarded_append.cc
     cli/records/produce.cc
     cli/records/range_printer.cc
     cli/records/reader_watch.cc

@@ -247,7 +247,7 @@ TEST(CommandParser, KeepsNegativePositions) {
 }
 
 TEST(Explain, KnowsEveryError) {
-  for (auto code = Code::kInternal; code <= Code::kUnknownProducer;
+  for (auto code = Code::kInternal; code <= Code::kConditionFailed;
        code = static_cast<Code>(static_cast<uint16_t>(code) + 1)) {
     const std::string name(code_name(code));
     auto invocation = parse({"explain", name});

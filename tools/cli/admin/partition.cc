@@ -245,7 +245,8 @@ Json partition_json(const client::PartitionDescription& partition) {
           {"end", partition.end},
           {"bytes", partition.bytes},
           {"remote_bytes", partition.remote_bytes},
-          {"local_start", partition.local_start}};
+          {"local_start", partition.local_start},
+          {"indexed_to", partition.indexed_to ? Json(*partition.indexed_to) : Json()}};
 }
 
 std::string figure_text(const client::PartitionDescription& partition, std::string figure) {
@@ -293,7 +294,8 @@ std::vector<Command> partition_commands() {
   const Positional name{.name = "PARTITION", .help = "TOPIC/NUMBER, such as orders/0"};
   const std::string shape =
       R"({"topic","partition","leader"|null,"term","replicas":[{"broker","uid","state","match"}],)"
-      R"("start","high_watermark","end","bytes","remote_bytes","local_start"})";
+      R"("start","high_watermark","end","bytes","remote_bytes","local_start",)"
+      R"("indexed_to"|null})";
   const std::string unknown = "no such partition, replica or broker";
   return {
       {.path = "partition list",

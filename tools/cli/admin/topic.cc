@@ -60,6 +60,13 @@ Report topic_report(const client::TopicDescription& topic) {
     table.add(row);
   }
   report.table = "TOPIC " + topic.name + "\n" + settings_text(topic) + table.text();
+  for (const auto& partition : topic.partitions) {
+    if (partition.indexed_to)
+      report.table += "partition " + std::to_string(partition.partition) +
+                      " has indexed its keys up to offset " +
+                      std::to_string(*partition.indexed_to) + " of " +
+                      std::to_string(partition.end) + "\n";
+  }
   return report;
 }
 
@@ -333,7 +340,7 @@ std::vector<Command> topic_commands() {
       R"({"topic":…,"settings":{KEY:VALUE},"partitions":[{"partition","leader"|null,"term",)"
       R"("replicas":[{"broker","uid",)"
       R"("state":"in_sync|behind|lost|faulty|offline","match"}],"start","high_watermark","end",)"
-      R"("bytes","remote_bytes","local_start"}]})";
+      R"("bytes","remote_bytes","local_start","indexed_to"|null}]})";
   return {
       {.path = "topic create",
        .summary = "create topics and wait until every partition has a leader",

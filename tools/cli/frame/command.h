@@ -116,6 +116,7 @@ std::string related_commands(const std::string& noun);
 std::vector<Command> topic_commands();
 std::vector<Command> produce_commands();
 std::vector<Command> consume_commands();
+std::vector<Command> get_commands();
 std::vector<Command> cluster_commands();
 std::vector<Command> events_commands();
 std::vector<Command> broker_commands();

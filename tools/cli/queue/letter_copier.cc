@@ -225,6 +225,10 @@ Result<std::optional<client::Record>> LetterCopier::copy_of(const client::Consum
     return one.key.starts_with(kLetterPrefix) || one.key == "strandlog-queue" ||
            one.key == client::kNotBeforeHeader;
   });
+  // The topic still knows the original's ID, and would not store the copy.
+  for (client::Header& header : headers) {
+    if (header.key == client::kMessageIdHeader) header.key = "strandlog-original-id";
+  }
   headers.push_back({"strandlog-queue", source.topic + "/" + queue_.name});
   return {client::Record{source.topic,
                          source.partition % partitions,

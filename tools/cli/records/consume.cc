@@ -75,7 +75,8 @@ void note_short_partitions(const Invocation& invocation, const client::ReplayPla
 }
 
 Result<Exit> print_range(Invocation& invocation, client::Client& client, client::ReplaySpec spec,
-                         const Reading& reading, RecordView view) {
+                         const client::TopicSummary& topic, const Reading& reading,
+                         RecordView view) {
   using Beyond = client::ReplaySpec::Beyond;
   spec.from = reading.from;
   spec.skip_deleted = reading.skips_deleted;
@@ -91,6 +92,7 @@ Result<Exit> print_range(Invocation& invocation, client::Client& client, client:
     spec.limit = reading.count;
     printer.filter(spec);
   }
+  printer.use_index(topic, spec);
   auto replay = lift(client.replay(spec));
   if (!replay.ok()) return explained_range(invocation, replay.error());
   printer.tell(replay->plan());
@@ -122,7 +124,7 @@ Result<Exit> read_topic(Invocation& invocation, const Reading& reading) {
     spec.wait_timeout = invocation.values.duration("wait-timeout");
     spec.to = *reading.to;
     spec.consumer = config;
-    return print_range(invocation, client, std::move(spec), reading, std::move(view));
+    return print_range(invocation, client, std::move(spec), topic, reading, std::move(view));
   }
   ASSIGN(auto consumer, lift(client.consumer(config)));
   Following following{.count = reading.count};

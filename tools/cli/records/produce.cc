@@ -15,6 +15,7 @@
 #include "tools/cli/frame/producing.h"
 #include "tools/cli/frame/time_text.h"
 #include "tools/cli/records/deliveries.h"
+#include "tools/cli/records/guarded_append.h"
 #include "tools/cli/records/input_warnings.h"
 #include "tools/cli/records/line_reader.h"
 #include "tools/cli/records/line_shape.h"
@@ -86,8 +87,13 @@ client::ProducerConfig config_of(const OptionValues& values) {
 /// Feeds one producer from one descriptor.
 class Feed {
  public:
-  Feed(Deliveries& deliveries, LineShape shape, std::optional<double> rate)
-      : deliveries_(deliveries), shape_(std::move(shape)), rate_(rate), begun_(Clock::now()) {}
+  Feed(Deliveries& deliveries, LineShape shape, std::optional<double> rate,
+       std::optional<GuardedAppend> guarded)
+      : deliveries_(deliveries),
+        shape_(std::move(shape)),
+        rate_(rate),
+        guarded_(std::move(guarded)),
+        begun_(Clock::now()) {}
 
   /// Until the input ends, Ctrl-C, or an error that the next record would meet again.
   Result<void> run(client::Producer& producer, int descriptor, const OptionValues& values,
@@ -95,13 +101,18 @@ class Feed {
     producer_ = &producer;
     partitions_ = partitions;
     if (values.has("delay")) delay_ = values.duration("delay");
-    if (values.text("format") == "raw") return run_raw(descriptor);
-    return run_lines(descriptor, shape_.json || values.flag("text"), values.flag("quiet"));
+    TRY(values.text("format") == "raw"
+            ? run_raw(descriptor)
+            : run_lines(descriptor, shape_.json || values.flag("text"), values.flag("quiet")));
+    if (!guarded_ || !is_read_ || refused_ > 0) return {};
+    const auto ack = guarded_->send(producer);
+    return ack.ok() || interrupted() ? Result<void>() : lifted(ack.error());
   }
 
   /// It is asked at the first line without a key.
   void set_compaction_check(std::function<bool()> check) { is_compacted_ = std::move(check); }
 
+  const std::optional<GuardedAppend>& guarded() const { return guarded_; }
   uint64_t offered() const { return offered_; }
   uint64_t refused() const { return refused_; }
   bool is_read() const { return is_read_; }  ///< the input, to its end
@@ -194,6 +205,10 @@ class Feed {
     if (delay_)
       record.headers.push_back(
           {client::kNotBeforeHeader, std::to_string(wall_now_ms() + delay_->count())});
+    if (guarded_) {
+      ++offered_;
+      return guarded_->add(std::move(record));
+    }
     std::optional<Deliveries::Timed> timed;
     if (offered_++ % kMeasuredEvery == 0) timed = deliveries_.timed(line);
     const auto sent = producer_->send(
@@ -222,6 +237,7 @@ class Feed {
   Deliveries& deliveries_;
   LineShape shape_;
   std::optional<double> rate_;
+  std::optional<GuardedAppend> guarded_;
   std::optional<milliseconds> delay_;
   Clock::time_point begun_;
   uint64_t offered_ = 0;
@@ -236,15 +252,19 @@ Json summary_of(const Feed& feed, const Deliveries& deliveries,
                 const client::Producer::Totals& totals) {
   const double seconds = feed.seconds();
   const auto latency = deliveries.latency_us();
-  return {{"records", feed.offered()},
-          {"acked", totals.acked},
-          {"failed", totals.failed + feed.refused()},
-          {"possible_duplicates", totals.possible_duplicates},
-          {"bytes", totals.bytes},
-          {"seconds", seconds},
-          {"records_per_s", seconds > 0 ? static_cast<double>(totals.acked) / seconds : 0.0},
-          {"p50_us", latency.quantile(0.5)},
-          {"p99_us", latency.quantile(0.99)}};
+  Json summary = {
+      {"records", feed.offered()},
+      {"acked", totals.acked},
+      {"failed", totals.failed + feed.refused()},
+      {"possible_duplicates", totals.possible_duplicates},
+      {"duplicates", totals.duplicates},
+      {"bytes", totals.bytes},
+      {"seconds", seconds},
+      {"records_per_s", seconds > 0 ? static_cast<double>(totals.acked) / seconds : 0.0},
+      {"p50_us", latency.quantile(0.5)},
+      {"p99_us", latency.quantile(0.99)}};
+  if (const auto& guarded = feed.guarded()) guarded->add_outcome(summary);
+  return summary;
 }
 
 void print_summary(const Invocation& invocation, const Json& summary, bool begun) {
@@ -252,7 +272,12 @@ void print_summary(const Invocation& invocation, const Json& summary, bool begun
     std::fputs(json_line(summary).c_str(), stderr);
     return;
   }
-  if (!begun) return;
+  const auto duplicates = summary["duplicates"].get<uint64_t>();
+  if (summary.contains("offset"))
+    return invocation.note(std::string(duplicates > 0 ? "already stored" : "stored") +
+                           " at offset " + summary["offset"].dump() + " of partition " +
+                           summary["partition"].dump());
+  if (!begun || summary.contains("last_offset")) return;
   std::string text = std::to_string(summary["acked"].get<uint64_t>()) + " records, " +
                      human_bytes(summary["bytes"].get<uint64_t>()) + ", " +
                      fixed(summary["seconds"].get<double>(), 2) + " s, " +
@@ -261,6 +286,7 @@ void print_summary(const Invocation& invocation, const Json& summary, bool begun
                      std::to_string(summary["failed"].get<uint64_t>()) + " failed";
   if (const auto again = summary["possible_duplicates"].get<uint64_t>(); again > 0)
     text += ", " + std::to_string(again) + " possible duplicates";
+  if (duplicates > 0) text += ", " + std::to_string(duplicates) + " of them already stored";
   invocation.note(text);
 }
 
@@ -347,10 +373,11 @@ Result<Exit> produce(Invocation& invocation) {
   if (invocation.values.has("rate")) {
     ASSIGN(rate, parse_rate(invocation.values.text("rate")));
   }
+  ASSIGN(auto guarded, GuardedAppend::of(invocation.values));
   Deliveries deliveries;
   ASSIGN(auto client, invocation.connect());
   const OnInterrupt on_interrupt([&client] { client.interrupt(); });
-  Feed feed(deliveries, std::move(shape), rate);
+  Feed feed(deliveries, std::move(shape), rate, std::move(guarded));
   client::Producer::Totals totals;
   const auto fed = produce_lines(invocation, client, deliveries, feed, totals);
   const Json summary = summary_of(feed, deliveries, totals);
@@ -439,16 +466,29 @@ std::vector<Command> produce_commands() {
             {.name = "tombstone",
              .type = OptionType::kBool,
              .help = "send an empty value as null (a tombstone)"},
+            {.name = "if-offset",
+             .unit = "N|none",
+             .help = "store all of the input, which must have one key, only if that key's last "
+                     "offset is N, or if it has no record; the topic needs key.index=true"},
+            {.name = "id",
+             .unit = "ID",
+             .help = "message ID of the one record, or of the append with --if-offset: it is not "
+                     "stored again within message.id.window.ms; the topic needs key.index=true"},
             partitioner_option()},
        .positionals = {{.name = "TOPIC", .help = "the topic to write to"}},
-       .examples = {"strandlog produce orders --create < orders.txt",
-                    "printf 'k1:v1\\n' | strandlog produce orders -K : -o json"},
-       .json = R"(the last line of stderr: {"records","acked","failed","possible_duplicates",)"
-               R"("bytes","seconds","records_per_s","p50_us","p99_us"})",
+       .examples =
+           {"strandlog produce orders --create < orders.txt",
+            "printf 'k1:v1\\n' | strandlog produce orders -K : -o json",
+            "echo paid | strandlog produce orders -k order-42 --if-offset 17 --id payment-7"},
+       .json =
+           R"(the last line of stderr: {"records","acked","failed","possible_duplicates",)"
+           R"("duplicates","bytes","seconds","records_per_s","p50_us","p99_us"}; with --if-offset )"
+           R"(or --id also "partition" and "offset", or "last_offset" after a failed condition)",
        .exits =
            asking({{Exit::kNotFound, "no such topic or partition"},
                    {Exit::kUnreachable,
                     "no broker is reachable, or no record was acknowledged within --wait-timeout"},
+                   {Exit::kConflict, "the condition of --if-offset has failed"},
                    {Exit::kPartial, "some records were not acknowledged"},
                    {Exit::kInterrupted, "interrupted; the summary is still printed"}}),
        .handler = produce},

@@ -1,6 +1,7 @@
 // RangePrinter: what cat, tail, consume and replay do with the records of a bounded read.
 #pragma once
 
+#include "strandlog/admin.h"
 #include "strandlog/replay.h"
 #include "tools/cli/records/reader_watch.h"
 #include "tools/cli/records/record_view.h"
@@ -17,6 +18,10 @@ class RangePrinter : public client::ReplayListener {
 
   /// Gives the spec the view's filter. This object must outlive the replay.
   void filter(client::ReplaySpec& spec);
+  /// Lets the replay read only the view's keys, if the topic has an index of them.
+  void use_index(const client::TopicSummary& topic, client::ReplaySpec& spec) const {
+    if (topic.has_key_index) spec.keys = view_.index_keys();
+  }
   /// Says what a user may not expect of the plan.
   void tell(const client::ReplayPlan& plan) const;
   /// What the command leaves with. A reader that has closed the pipe is no failure unless

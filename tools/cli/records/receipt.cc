@@ -36,6 +36,7 @@ Json receipt_json(const client::ReplaySpec& spec, const client::ReplayPlan& plan
           {"read", receipt.read},
           {"matched", receipt.matched},
           {"written", receipt.written},
+          {"duplicates", receipt.duplicates},
           {"complete", receipt.is_complete && is_whole},
           {"gaps", std::move(gaps)},
           {"ranges", std::move(ranges)}};

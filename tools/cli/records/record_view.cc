@@ -155,6 +155,17 @@ Result<RecordView> RecordView::of(Invocation& invocation) {
   return view;
 }
 
+std::vector<std::string> RecordView::index_keys() const {
+  if (decoder_ || is_inverted_) return {};
+  std::vector<std::string> all;
+  for (const decoding::FieldMatcher& wanted : keys_) {
+    const std::vector<std::string> keys = wanted.index_keys();
+    if (keys.empty()) return {};
+    all.insert(all.end(), keys.begin(), keys.end());
+  }
+  return all;
+}
+
 decoding::ShownField RecordView::shown(const client::ConsumedRecord& record, bool is_key) const {
   decoding::FieldSource source{record.where.topic, is_key};
   for (const client::Header& header : record.headers) {

@@ -36,6 +36,8 @@ class RecordView {
   bool selects() const { return decoder_ || !filter_name_.empty(); }
   /// The same for the same filters, in any order. Empty without any.
   const std::string& filter_name() const { return filter_name_; }
+  /// Those of all records that select() can take. Empty if they cannot be listed.
+  std::vector<std::string> index_keys() const;
   bool has_pattern() const { return pattern_.has_value(); }
   /// Otherwise select() decodes a key only if the options print or match it.
   void use_keys() { uses_keys_ = true; }

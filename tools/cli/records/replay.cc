@@ -94,6 +94,7 @@ Result<client::Replay> plan_replay(Invocation& invocation, client::Client& clien
   for (const client::TopicPartition& where : partitions) spec.partitions.push_back(where.partition);
   if (!spec.into.empty()) TRY(find_topic(invocation, admin, spec.into));
   printer.filter(spec);
+  printer.use_index(topic, spec);
   auto replay = lift(client.replay(spec));
   if (!replay.ok()) return explained_range(invocation, replay.error());
   printer.tell(replay->plan());
@@ -118,7 +119,8 @@ Result<Exit> run_replay(Invocation& invocation, client::ReplaySpec& spec, Json& 
   auto exit = printer.outcome(ran, counts, invocation.values.has("receipt"));
   receipt = receipt_json(spec, replay.plan(), counts, exit.ok() && *exit == Exit::kDone);
   const std::string summary =
-      std::to_string(counts.read) + " read, " + std::to_string(counts.matched) + " matched";
+      std::to_string(counts.read) + " read, " + std::to_string(counts.matched) + " matched" +
+      (counts.duplicates > 0 ? ", " + counted(counts.duplicates, "duplicate") : "");
   if (is_dry_run) {
     receipt["dry_run"] = true;
     invocation.print({receipt, summary + "; dry run: nothing was written\n"});
