@@ -139,6 +139,19 @@ def run_cluster_example(i):
     raise c.Failed("none of the example's blocks of ports is free")
 
 
+def pays_an_order_once(k, i):
+    k.on_cluster("topic", "create", "orders", "receipts", "--config=key.index=true", "--config=retention.ms=-1")
+    for _ in range(2):
+        i.example("16_order_service", "place", "order-1", "first")
+    payments = [i.start("16_order_service", "pay", "order-1", f"payment-{n}") for n in range(4)]
+    same(sorted(one.wait(c.DEADLINE) for one in payments), [0, 1, 1, 1])
+    for _ in range(2):
+        i.example("17_outbox")
+        k.on_cluster("group", "delete", "replay.outbox", "--yes")
+    same(k.on_cluster("cat", "orders").stdout, b"placed\npaid\n")
+    same(k.on_cluster("cat", "receipts").stdout, b"thank you\n")
+
+
 def test_outside_project():
     """By CMake and by pkg-config."""
     with c.Cluster() as k:
@@ -162,6 +175,7 @@ def test_outside_project():
         k.on_cluster("topic", "create", "numbers")
         k.on_cluster("queue", "create", "sums", "--topic", "numbers")
         same(sorted(i.example("15_asio", "numbers", "sums").split()), list("0123456789"))
+        pays_an_order_once(k, i)
         same(run_cluster_example(i), b"before: 1, killed: 1, after: 1\n")
 
 
