@@ -19,6 +19,7 @@ import rows_archive
 import rows_command
 import rows_disk
 import rows_kafka
+import rows_keys
 
 # Kafka comes last, because its idle brokers would slow the other rows down.
 GROUPS = {
@@ -28,6 +29,7 @@ GROUPS = {
     "archive": rows_archive.archive_rows,
     "command": rows_command.command_rows,
     "encryption": rows_command.encryption_rows,
+    "keys": rows_keys.key_rows,
     "kafka": rows_kafka.kafka_rows,
 }
 COLUMNS = ("Per second", "p99, ms", "Brokers' CPU, µs each", "Client's CPU, µs each")
