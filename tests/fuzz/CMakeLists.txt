@@ -17,6 +17,7 @@ add_library(fuzz_entries STATIC
   batch.cc codecs.cc entries.cc entry.cc frames.cc journal.cc kafka.cc options.cc segment.cc
   credentials.cc http_target.cc log_state.cc segment_reference.cc side_files.cc store_check.cc text.cc
   archive.cc decoding.cc queue_state.cc ${queue_sources} source.cc ${link_sources}
+  key_index.cc ${PROJECT_SOURCE_DIR}/broker/keys/key_head.cc ${PROJECT_SOURCE_DIR}/broker/keys/key_page.cc
   catalog_state.cc ${PROJECT_SOURCE_DIR}/broker/catalog/state_tables.cc
   ${PROJECT_SOURCE_DIR}/broker/catalog/ended_sessions.cc
   ${PROJECT_SOURCE_DIR}/broker/catalog/link_tables.cc
@@ -59,7 +60,7 @@ if(STRANDLOG_FUZZ)
   foreach(name frame request answer peer_message command catalog_row group_command founding_document
           configuration remembered_stores batch codecs entry journal segment options text kafka_request
           segment_reference http_target credentials log_state queue_state archive transaction_row catalog_state
-      avro protobuf registry source_response source_profile topic_file json_filter record_json side_files)
+      avro protobuf registry source_response source_profile topic_file json_filter record_json side_files key_index)
     add_executable(fuzz_${name} fuzz_main.cc)
     target_compile_definitions(fuzz_${name} PRIVATE STRANDLOG_FUZZ_TARGET="${name}")
     target_link_libraries(fuzz_${name} PRIVATE fuzz_entries -fsanitize=fuzzer)

@@ -24,6 +24,7 @@ const std::vector<Target>& targets() {
                                                {"credentials", feed_credentials},
                                                {"log_state", feed_log_state},
                                                {"queue_state", feed_queue_state},
+                                               {"key_index", feed_key_index},
                                                {"catalog_state", feed_catalog_state},
                                                {"archive", feed_archive},
                                                {"transaction_row", feed_transaction_row},

@@ -45,6 +45,7 @@ void feed_http_target(ByteView input);        // http_target.cc
 void feed_credentials(ByteView input);        // credentials.cc
 void feed_log_state(ByteView input);          // log_state.cc
 void feed_queue_state(ByteView input);        // queue_state.cc
+void feed_key_index(ByteView input);          // key_index.cc
 void feed_catalog_state(ByteView input);      // catalog_state.cc
 void feed_archive(ByteView input);            // archive.cc
 void feed_avro(ByteView input);               // decoding.cc

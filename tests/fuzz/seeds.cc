@@ -2,6 +2,8 @@
 #include "tests/fuzz/seeds.h"
 
 #include "base/record_batch.h"
+#include "broker/keys/key_head.h"
+#include "broker/keys/key_page.h"
 #include "broker/queue/delivery_state.h"
 #include "store/archive/restore_point.h"
 #include "store/format/segment_format.h"
@@ -168,6 +170,20 @@ void add_log_states(std::vector<Seed>& seeds) {
   seeds.push_back({"queue_state", broker::encode_queue_updates({scheduled.whole("q", {})})});
   for (const std::string_view time : {"2027-01-01T01:00:00.5+01:00", "1798761600000.25"})
     seeds.push_back({"queue_state", {time.begin(), time.end()}});
+  broker::PageWriter pages;
+  pages.add({{1, false, "key"}, {{3}}});
+  pages.add({{1, false, "key"}, {{300}, 0, true}});
+  pages.add({{2, true, "id"}, {{4}, 1'700'000'000'000}});
+  pages.finish();
+  const broker::KeyHead head{.replica = {1},
+                             .placement = {},
+                             .end = {9},
+                             .last_run_id = 2,
+                             .runs = {{1, {0}, {2}, {9}, 40, 1}},
+                             .losses = {{{3}, {4}}},
+                             .unused = {{2, 5}}};
+  for (const Bytes& row : {pages.pages().front(), head.encode()})
+    seeds.push_back({"key_index", {row.view().begin(), row.view().end()}});
   store::ProducerTable table;
   // A marker's bytes also pass for a transactional batch.
   table.add({.kind = EntryKind::kData,
