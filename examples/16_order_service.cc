@@ -61,7 +61,8 @@ int main(int argc, char** argv) {
   }
   Result<Client> client = Client::connect({.servers = {argv[1]}});
   const Result<void> done =
-      client.ok() ? handle(*client, command, argv[3], argv[4]) : client.error();
+      client.ok() ? handle(*client, command, argv[3], std::string(argv[3]) + "/" + argv[4])
+                  : client.error();
   if (done.ok()) return 0;
   std::fprintf(stderr, "%s: %s\n", code_name(done.error().code), done.error().text.c_str());
   return 1;

@@ -46,6 +46,11 @@ class RecordKeys {
   KeyName name_of(const Entry& entry) const {
     return {entry.hash, entry.is_id, {names_.data() + entry.position, entry.size}};
   }
+  /// For one of the IDs: the hash of its record's key, or 0.
+  uint32_t key_hash_of(const Entry& id) const {
+    const Entry* before = &id == entries_.data() ? nullptr : &id - 1;
+    return before != nullptr && before->record == id.record ? before->hash : 0;
+  }
   bool has_ids() const { return has_ids_; }
   /// The first record whose ID is null, empty or too long. Such an ID has no entry.
   std::optional<uint32_t> invalid_id() const { return invalid_id_; }
@@ -73,6 +78,7 @@ struct KeyHit {
   Offset offset;
   int64_t append_ms = 0;  ///< only for an ID
   bool is_tombstone = false;
+  uint32_t key_hash = 0;  ///< only for an ID
   bool operator==(const KeyHit&) const = default;
 };
 

@@ -7,7 +7,7 @@ namespace strandlog::broker {
 namespace {
 
 /// By name, of the batches that have been judged.
-using JudgedNames = std::unordered_map<std::string_view, Offset>;  // order never escapes
+using JudgedNames = std::unordered_map<std::string_view, KeyHit>;  // order never escapes
 
 Result<std::vector<wire::KeyRefusal::Duplicate>> find_duplicates(const KeyView& view,
                                                                  const JudgedBatch& batch,
@@ -19,25 +19,23 @@ Result<std::vector<wire::KeyRefusal::Duplicate>> find_duplicates(const KeyView& 
        ++i) {
     const RecordKeys::Entry& entry = entries[i];
     if (!entry.is_id) continue;
+    const KeyHit own{.offset = base.plus(entry.record), .key_hash = batch.keys->key_hash_of(entry)};
     ASSIGN(const auto stored, view.find_id(*batch.keys, i, batch.probe, batch.producer));
-    if (stored) {
-      duplicates.push_back({entry.record, -1, *stored});
-      continue;
-    }
-    const auto [first, is_new] =
-        ids.try_emplace(batch.keys->name_of(entry).bytes, base.plus(entry.record));
-    if (is_new) continue;
-    if (first->second < base) {
-      duplicates.push_back({entry.record, -1, first->second});
+    const KeyHit first =
+        stored ? *stored : ids.try_emplace(batch.keys->name_of(entry).bytes, own).first->second;
+    if (first.offset == own.offset) continue;
+    duplicates.push_back({.record = entry.record, .has_other_key = first.key_hash != own.key_hash});
+    if (first.offset < base) {
+      duplicates.back().offset = first.offset;
     } else {
-      duplicates.push_back({entry.record, static_cast<int32_t>(first->second.value - base.value)});
+      duplicates.back().repeats = static_cast<int32_t>(first.offset.value - base.value);
     }
   }
   return duplicates;
 }
 
 Result<Offset> last_offset_of(const KeyView& view, const JudgedNames& keys, std::string_view key) {
-  if (const auto earlier = keys.find(key); earlier != keys.end()) return earlier->second;
+  if (const auto earlier = keys.find(key); earlier != keys.end()) return earlier->second.offset;
   ASSIGN(const auto last, view.last_record(key));
   return last && !last->is_tombstone ? last->offset : wire::kAbsentKey;
 }
@@ -74,7 +72,7 @@ Result<std::optional<wire::KeyRefusal>> judge_batches(const KeyView& view,
     }
     for (const RecordKeys::Entry& entry : batch.keys->entries()) {
       if (conditions > 0 && !entry.is_id)
-        keys[batch.keys->name_of(entry).bytes] =
+        keys[batch.keys->name_of(entry).bytes].offset =
             entry.is_tombstone ? wire::kAbsentKey : next.plus(entry.record);
     }
     next = next.plus(batch.records);

@@ -22,6 +22,7 @@ bool PageReader::next() {
   }
   posting_.hit.offset.value += reader_.varint();
   posting_.hit.append_ms = posting_.name.is_id ? static_cast<int64_t>(reader_.varint()) : 0;
+  posting_.hit.key_hash = posting_.name.is_id ? reader_.number<uint32_t>() : 0;
   posting_.hit.is_tombstone = (flags & kPostingIsTombstone) != 0;
   return reader_.ok();
 }
@@ -51,7 +52,7 @@ void PageWriter::add(const Posting& posting) {
   page_.varint(posting.hit.offset.value - last_.hit.offset.value);
   last_.hit.offset = posting.hit.offset;
   if (!name.is_id) return;
-  page_.varint(static_cast<uint64_t>(posting.hit.append_ms));
+  page_.varint(static_cast<uint64_t>(posting.hit.append_ms)).number(posting.hit.key_hash);
   newest_id_ms_ = std::max({newest_id_ms_, posting.hit.append_ms, int64_t{1}});
 }
 

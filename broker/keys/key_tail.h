@@ -17,7 +17,8 @@ struct KeyedBatch {
   std::shared_ptr<const RecordKeys> keys;
 
   KeyHit hit_of(const RecordKeys::Entry& entry) const {
-    return {base.plus(entry.record), entry.is_id ? append_ms : 0, entry.is_tombstone};
+    if (!entry.is_id) return {base.plus(entry.record), 0, entry.is_tombstone};
+    return {base.plus(entry.record), append_ms, false, keys->key_hash_of(entry)};
   }
 };
 

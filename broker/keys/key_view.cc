@@ -69,7 +69,7 @@ Result<std::optional<KeyHit>> KeyView::last_record(std::string_view key) const {
   return found;
 }
 
-Result<std::optional<Offset>> KeyView::find_id(const RecordKeys& keys, size_t entry,
+Result<std::optional<KeyHit>> KeyView::find_id(const RecordKeys& keys, size_t entry,
                                                const IdProbe* probe,
                                                std::optional<int64_t> producer) const {
   const KeyName name = keys.name_of(keys.entries()[entry]);
@@ -85,9 +85,8 @@ Result<std::optional<Offset>> KeyView::find_id(const RecordKeys& keys, size_t en
     if (!indexed.ok()) return failed(indexed.error());
     found = *indexed || probe == nullptr ? *indexed : probe->last[entry];
   }
-  if (!found || found->append_ms <= since_ms || found->offset < index.head().begin)
-    return std::optional<Offset>();
-  return std::optional(found->offset);
+  if (found && (found->append_ms <= since_ms || found->offset < index.head().begin)) found.reset();
+  return found;
 }
 
 Result<KeyView::History> KeyView::history(std::string_view key, Offset from, size_t limit) const {

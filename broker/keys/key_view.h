@@ -17,9 +17,9 @@ class KeyView {
 
   /// It may be a tombstone. kLost if a later one may have been lost.
   Result<std::optional<KeyHit>> last_record(std::string_view key) const;
-  /// The offset at which entry number `entry` of `keys`, which is an ID, was stored within the
-  /// window. The open transaction of `producer` counts as committed.
-  Result<std::optional<Offset>> find_id(const RecordKeys& keys, size_t entry, const IdProbe* probe,
+  /// The record that was stored within the window with the ID of entry number `entry` of `keys`.
+  /// The open transaction of `producer` counts as committed.
+  Result<std::optional<KeyHit>> find_id(const RecordKeys& keys, size_t entry, const IdProbe* probe,
                                         std::optional<int64_t> producer) const;
 
   struct History {

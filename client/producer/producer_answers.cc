@@ -206,10 +206,19 @@ void ProducerCore::complete(Queue& queue, Batch& batch) {
   bool good = batch.state == State::kDone;
   const uint64_t gathered = batch.places.empty() ? batch.records : batch.places.size();
   // A duplicate of a stored record has succeeded, whatever has become of the others.
-  const auto is_acked = [&](const Place& place) { return good || place.record < 0; };
+  const auto is_acked = [&](const Place& place) {
+    return (good || place.record < 0) && !place.has_other_key;
+  };
+  const auto error_of = [&](const Place& place) {
+    if (!place.has_other_key) return batch.error;
+    return public_error(strandlog::Code::kConflict,
+                        "a record with another key has this message ID; give each record its own "
+                        "ID, and repeat the key in a retry");
+  };
   uint64_t acked = good && batch.places.empty() ? gathered : 0;
   for (const Place& place : batch.places) {
     acked += is_acked(place) ? 1 : 0;
+    if (place.has_other_key && !first_failure_) first_failure_ = error_of(place);
     settled_.duplicates += is_acked(place) && place.is_duplicate ? 1 : 0;
   }
   settled_.acked += acked;
@@ -230,7 +239,7 @@ void ProducerCore::complete(Queue& queue, Batch& batch) {
       if (place.record >= 0 && batch.offset >= 0) place.offset = batch.offset + place.record;
       batch.callbacks[i](Ack{queue.where.partition, place.offset, place.is_duplicate});
     } else {
-      batch.callbacks[i](batch.error);
+      batch.callbacks[i](error_of(place));
     }
   }
 }

@@ -72,6 +72,7 @@ class ProducerCore {
     int32_t record = -1;  ///< its position in `packed`, or that of the one that it repeats
     int64_t offset = -1;  ///< without such a position: of the stored record with its ID
     bool is_duplicate = false;
+    bool has_other_key = false;  ///< the record with its ID has another key, so it has failed
   };
   struct Batch {
     uint64_t id = 0;  ///< the first of its `ids`

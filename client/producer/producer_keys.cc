@@ -112,6 +112,7 @@ strandlog::Result<void> ProducerCore::remove_duplicates(Batch& batch,
                          ? Place{-1, static_cast<int64_t>(duplicate->offset.value)}
                          : places[static_cast<size_t>(duplicate->repeats)]);
     places.back().is_duplicate = true;
+    places.back().has_other_key |= duplicate->has_other_key;
     ++duplicate;
   }
   if (duplicate != refusal.duplicates.end())
@@ -128,9 +129,10 @@ strandlog::Result<void> ProducerCore::remove_duplicates(Batch& batch,
   batch.records = static_cast<uint32_t>(rest.record_count());
   for (Place& place : batch.places) {
     if (place.record < 0) continue;
-    const bool was_duplicate = place.is_duplicate;
+    const Place before = place;
     place = places[static_cast<size_t>(place.record)];
-    place.is_duplicate |= was_duplicate;
+    place.is_duplicate |= before.is_duplicate;
+    place.has_other_key |= before.has_other_key;
   }
   if (batch.places.empty()) batch.places = std::move(places);
   return {};

@@ -370,12 +370,13 @@ TEST_F(Keys, EachRecordOfABatchGetsItsOwnResult) {
     };
     for (const char* id : {"new", "old", "new", "other"})
       (void)producer.send({.topic = "k", .value = "x", .id = id}, note).ok();
+    (void)producer.send({.topic = "k", .key = "c", .value = "x", .id = "new"}, note).ok();
     for (int i = 0; i < 2; ++i) (void)producer.send_if(kNoRecord, {{"k", {}, "a", "x"}}, note).ok();
     (void)producer.send({"k", {}, "b", "x"}, note).ok();
     return all + std::to_string(producer.close(client::milliseconds(20'000)).value().duplicates);
   });
 
-  EXPECT_EQ(results, "1, duplicate of 0, duplicate of 1, 2, 3, last is 3, 4, 2") << "I73";
+  EXPECT_EQ(results, "1, duplicate of 0, duplicate of 1, 2, conflict, 3, last is 3, 4, 2") << "I73";
 }
 
 TEST_F(Keys, NoKeyIsServedWhileOneMayBeInAnotherPartition) {
@@ -450,6 +451,19 @@ TEST_F(Keys, AnIncompleteIndexNeitherServesNorGetsTheLeadership) {
   story_.disk(full).leave_free(1u << 30);
   lead_from(full);
   EXPECT_EQ(get("a"), "3000=1");
+}
+
+TEST_F(Keys, AnIdOfAnotherKeyIsNoRetry) {
+  create();
+  EXPECT_EQ(put({.topic = "k", .key = "a", .value = "1", .id = "x"}), "0");
+
+  for (const int64_t ms : {0, 6000}) {  // in the tail, and then in the index
+    story_.wait_ms(ms);
+    EXPECT_EQ(put({.topic = "k", .key = "b", .value = "1", .id = "x"}, kNoRecord), "conflict");
+    EXPECT_EQ(put({.topic = "k", .value = "1", .id = "x"}), "conflict");
+    EXPECT_EQ(put({.topic = "k", .key = "a", .value = "2", .id = "x"}), "duplicate of 0");
+  }
+  EXPECT_EQ(get("b"), "absent");
 }
 
 }  // namespace

@@ -467,7 +467,7 @@ std::vector<Answer> sample_answers() {
       ProduceAnswer{{{.where = {},
                       .error = {},
                       .base_offset = {},
-                      .refusal = KeyRefusal{1, {{2, 0}, {3, -1, {kBig}}}, {9}},
+                      .refusal = KeyRefusal{1, {{2, 0}, {3, -1, {kBig}, true}}, {9}},
                       .term = {4}}}},
       DescribeAccessAnswer{{sample_user()},
                            {{"admin"}},

@@ -32,6 +32,7 @@ struct KeyRefusal {
     uint32_t record = 0;   ///< its position in the batch
     int32_t repeats = -1;  ///< an earlier record of the same batch with this ID; -1: see `offset`
     Offset offset = {};    ///< of the stored record with this ID
+    bool has_other_key = false;  ///< the earlier record's key differs, so this one is no retry
     bool operator==(const Duplicate&) const = default;
   };
   /// Its position in the item. If the item names a term, the batches before it are stored.

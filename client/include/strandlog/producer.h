@@ -63,8 +63,9 @@ struct Record {
   std::vector<Header> headers = {};
   std::optional<int64_t> timestamp_ms = {};  ///< since 1970; else now
   /// A message ID of 1 to 256 bytes, which needs a topic with key.index=true. If a record with this
-  /// ID was stored in the partition within message.id.window.ms, this one is not stored again. It
-  /// chooses the partition of a record without a key, and travels as kMessageIdHeader.
+  /// ID was stored in the partition within message.id.window.ms, this one is not stored again. If
+  /// that record has another key, this one fails with kConflict. The ID chooses the partition of a
+  /// record without a key, and travels as kMessageIdHeader.
   std::optional<std::string> id = {};
 };
 

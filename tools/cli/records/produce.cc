@@ -484,13 +484,13 @@ std::vector<Command> produce_commands() {
            R"(the last line of stderr: {"records","acked","failed","possible_duplicates",)"
            R"("duplicates","bytes","seconds","records_per_s","p50_us","p99_us"}; with --if-offset )"
            R"(or --id also "partition" and "offset", or "last_offset" after a failed condition)",
-       .exits =
-           asking({{Exit::kNotFound, "no such topic or partition"},
-                   {Exit::kUnreachable,
-                    "no broker is reachable, or no record was acknowledged within --wait-timeout"},
-                   {Exit::kConflict, "the condition of --if-offset has failed"},
-                   {Exit::kPartial, "some records were not acknowledged"},
-                   {Exit::kInterrupted, "interrupted; the summary is still printed"}}),
+       .exits = asking(
+           {{Exit::kNotFound, "no such topic or partition"},
+            {Exit::kUnreachable,
+             "no broker is reachable, or no record was acknowledged within --wait-timeout"},
+            {Exit::kConflict, "the condition of --if-offset has failed, or another key has the ID"},
+            {Exit::kPartial, "some records were not acknowledged"},
+            {Exit::kInterrupted, "interrupted; the summary is still printed"}}),
        .handler = produce},
   };
 }
