@@ -55,6 +55,9 @@ Result<void> check_config(const ProducerConfig& config) {
           std::to_string(static_cast<int>(config.compression)));
 }
 
+constexpr char kRecordNumberSeparator = '\x1f';
+constexpr size_t kMaxSharedIdBytes = 240;
+
 Result<void> check_conditional(const ProducerConfig& config, int64_t last_offset,
                                const std::vector<Record>& records) {
   const auto needs = [](const std::string& what) {
@@ -67,6 +70,8 @@ Result<void> check_conditional(const ProducerConfig& config, int64_t last_offset
   const Record& last = records.back();
   if (!last.key || last.key->size() > wire::kMaxIndexedKeyBytes)
     return needs("a key of at most " + std::to_string(wire::kMaxIndexedKeyBytes) + " bytes");
+  if (records.size() > 1 && last.id && last.id->size() > kMaxSharedIdBytes)
+    return needs("an ID of at most 240 bytes if it has several records");
   for (const Record& record : std::span(records).first(records.size() - 1)) {
     if (record.topic != last.topic || record.key != last.key || record.partition != last.partition)
       return needs("the same topic and key in all of its records");
@@ -186,6 +191,9 @@ Result<void> Producer::Impl::send_if(int64_t last_offset, std::vector<Record> re
     return checked;
   const Record last = std::move(records.back());
   records.pop_back();
+  // A replay sends them without their condition. It must skip all of them, or none.
+  for (size_t i = 0; last.id && i < records.size(); ++i)
+    records[i].id = *last.id + kRecordNumberSeparator + std::to_string(i);
   const AppendIf condition{last_offset, std::move(records)};
   return send(last, std::move(done), may_wait, &condition);
 }

@@ -61,8 +61,10 @@ Result<std::optional<wire::KeyRefusal>> judge_batches(const KeyView& view,
       batches, [](const JudgedBatch& batch) { return batch.condition.has_value(); });
   for (uint32_t number = 0; number < batches.size(); ++number) {
     const JudgedBatch& batch = batches[number];
-    ASSIGN(auto duplicates,
-           find_duplicates(view, batch, next, std::max<size_t>(max_duplicates, 1), ids));
+    // The last ID of a conditional append stands for all of its records.
+    const size_t limit = batch.condition ? SIZE_MAX : std::max<size_t>(max_duplicates, 1);
+    ASSIGN(auto duplicates, find_duplicates(view, batch, next, limit, ids));
+    if (batch.condition && !duplicates.empty()) duplicates = {duplicates.back()};
     if (!duplicates.empty()) return std::optional(wire::KeyRefusal{number, std::move(duplicates)});
     if (batch.condition) {
       --conditions;

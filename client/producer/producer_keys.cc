@@ -118,6 +118,9 @@ strandlog::Result<void> ProducerCore::remove_duplicates(Batch& batch,
   if (duplicate != refusal.duplicates.end())
     return strandlog::Error{strandlog::Code::kInternal, "the duplicates do not fit their batch"};
   if (batch.condition) {  // its ID stands for all of its records
+    if (!places.back().is_duplicate)
+      return strandlog::Error{strandlog::Code::kConflict,
+                              "a copy has stored a part of this append"};
     std::ranges::fill(places, Place(places.back()));
     rest.clear();
   }

@@ -149,6 +149,15 @@ def test_a_dead_job_with_an_id_can_be_sent_again():
         same(work(k, "q"), [b"job"])
 
 
+def test_a_second_replay_skips_a_whole_append():
+    with c.Cluster(1) as k:
+        k.on_cluster("topic", "create", "t", "copy", *INDEXED)
+        produce(k, b"placed\npaid\nshipped\n", "-k", "a", "--if-offset", "none", "--id", "once")
+        for _ in range(2):
+            k.on_cluster("replay", "t", "--into", "copy")
+        same(k.on_cluster("cat", "copy").stdout, b"placed\npaid\nshipped\n")
+
+
 def test_a_lookup_needs_the_right_to_read():
     with c.Cluster(1, secure=True) as k:
         k.on_cluster("topic", "create", "t", *INDEXED)

@@ -37,7 +37,8 @@ struct KeyRefusal {
   };
   /// Its position in the item. If the item names a term, the batches before it are stored.
   uint32_t batch = 0;
-  /// Ascending, and maybe only the first ones. Empty: the batch's condition has failed.
+  /// Ascending, and maybe only the first ones, or the last one of a batch with a condition. Empty:
+  /// the batch's condition has failed.
   std::vector<Duplicate> duplicates = {};
   Offset last_offset = {};  ///< of the condition's key
   bool operator==(const KeyRefusal&) const = default;
