@@ -11,6 +11,7 @@ namespace strandlog::client {
 Result<void> RecordCopier::open() {
   for (uint32_t i = 0; i < planner_.source().partitions; ++i)
     sources_.push_back({this, static_cast<int32_t>(i)});
+  has_distinct_source_ = planner_.source().has_key_index && planner_.target().value().has_key_index;
   ProducerConfig config;
   // It takes the largest record that any topic allows, and leaves the decision to the leader.
   config.buffer_memory = config.max_message_bytes = kMaxBatchBytes;
@@ -47,7 +48,8 @@ Result<void> RecordCopier::send(ConsumedRecord& record) {
   const Source* source = &sources_[static_cast<size_t>(record.where.partition)];
   const auto callback = [source](int64_t offset) -> Callback {
     return [source, offset](const Result<Ack>& ack) {
-      if (!ack.ok()) source->copier->refuse(source->partition, offset, ack.error(), true);
+      if (ack.ok()) return source->copier->check_duplicate(source->partition, offset, *ack);
+      source->copier->refuse(source->partition, offset, ack.error(), true);
     };
   };
   Result<void> sent;
@@ -62,6 +64,24 @@ Result<void> RecordCopier::send(ConsumedRecord& record) {
   if (sent.ok()) return {};
   refuse(record.where.partition, record.offset, sent.error(), false);
   return first_refusal();
+}
+
+// An indexed source has already dropped its duplicates. Two of its records with one ID are
+// different ones, whose producer has used the ID again after its window.
+void RecordCopier::check_duplicate(int32_t partition, int64_t offset, const Ack& ack) {
+  if (!has_distinct_source_) return;
+  if (!ack.is_duplicate) {
+    if (ack.offset >= 0) first_copies_.try_emplace(ack.partition, ack.offset);
+    return;
+  }
+  const auto first = first_copies_.find(ack.partition);
+  if (first == first_copies_.end() || ack.offset < first->second) return;
+  refuse(partition, offset,
+         public_error(strandlog::Code::kConflict,
+                      "the source has an earlier record with the same message ID, so the target "
+                      "has dropped this one; to keep both, replay into a topic without key.index, "
+                      "and turn that on afterwards"),
+         true);
 }
 
 void RecordCopier::refuse(int32_t partition, int64_t offset, const Error& error, bool was_sent) {

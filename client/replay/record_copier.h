@@ -44,6 +44,7 @@ class RecordCopier {
   /// In client/replay.cc, because it reaches into the producer.
   static Result<void> send_whole_batch(Producer& producer, Record& batch,
                                        std::vector<Callback>& done);
+  void check_duplicate(int32_t partition, int64_t offset, const Ack& ack);
   void refuse(int32_t partition, int64_t offset, const Error& error, bool was_sent);
   Result<void> first_refusal() const;
   Error explained(Error error) const;
@@ -52,6 +53,9 @@ class RecordCopier {
   const ReplaySpec& spec_;
   const ReplayPlanner& planner_;
   std::vector<Source> sources_;
+  bool has_distinct_source_ = false;
+  /// By the target's partition, the offset of this run's first copy. Only callbacks use it.
+  std::map<int32_t, int64_t> first_copies_;
   mutable std::mutex mutex_;
   std::optional<Error> refusal_;        // under mutex_
   bool is_refused_by_leader_ = false;   // under mutex_

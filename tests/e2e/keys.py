@@ -98,14 +98,16 @@ def test_misplaced_keys_have_two_ways_out():
         assert b"replay it" in k.on_cluster("get", "t", "k1", code=2).stderr
         same(k.on_cluster("cat", "t", "--key", "k1").stdout, b"v\nv\n")
 
-        k.on_cluster("topic", "create", "new", "-p", "5", *INDEXED)
+        k.on_cluster("topic", "create", "new", "lossy", "-p", "5", *INDEXED)
+        assert b"to keep both" in k.on_cluster("replay", "t", "--into", "lossy", code=6).stderr
+        k.on_cluster("topic", "set", "t", "key.index=false")
         k.on_cluster("replay", "t", "--into", "new", "--name", "n", "--receipt", k.path("receipt"))
         with open(k.path("receipt")) as file:
             receipt = json.load(file)
         same((receipt["written"], receipt["duplicates"], receipt["complete"]), (15, 5, True))
         same(k.on_cluster("get", "new", "k1").stdout, b"v\n")
 
-        k.on_cluster("topic", "set", "t", "key.partitioner=crc32")
+        k.on_cluster("topic", "set", "t", "key.index=true", "key.partitioner=crc32")
         produce(k, b"placed\n", "-k", "k1")
         same(k.on_cluster("get", "t", "k1").stdout, b"placed\n")
         c.await_health(k)
