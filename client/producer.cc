@@ -171,6 +171,11 @@ Result<void> Producer::Impl::send(const Record& record, Callback done, bool may_
       refusal = public_error(strandlog::Code::kInvalidArgument, "a message ID has 1 to 256 bytes");
       return kRefused;
     }
+    if (record.id && config_.acks == Acks::kNone) {
+      refusal =
+          public_error(strandlog::Code::kInvalidArgument, "a message ID needs acks=1 or acks=all");
+      return kRefused;
+    }
     if (!held_.contains(record.topic)) {  // otherwise it would overtake
       const auto appended = accumulator_.append(now, wall_ms, record, done, refusal, condition);
       if (may_wait || (appended != kUnknownTopic && appended != kUnknownPartition)) return appended;

@@ -53,6 +53,7 @@ def test_the_command_appends_on_a_condition_and_once():
         same(produce(k, b"3\n", "-k", "a", "--if-offset", "0", code=6)[0]["last_offset"], 1)
         produce(k, b"a:3\nb:3\n", "-K", ":", "--if-offset", "1", code=2)
         produce(k, b"3\n4\n", "-k", "a", "--id", "two", code=2)
+        produce(k, b"3\n", "-k", "a", "--id", "one", "-H", "strandlog-id=two", code=2)
         produce(k, b"", "-k", "a", "--if-offset", "1", code=2)
         same(k.on_cluster("get", "t", "a").stdout, b"2\n")
         same(k.json("get", "t", "a")["offset"], 1)

@@ -466,5 +466,14 @@ TEST_F(Keys, AnIdOfAnotherKeyIsNoRetry) {
   EXPECT_EQ(get("b"), "absent");
 }
 
+TEST_F(Keys, AnIdNeedsAResponse) {
+  create();
+  const std::string result = run([](client::Client& client) {
+    auto producer = client.producer({.acks = client::Acks::kNone, .enable_idempotence = false});
+    return text_of_ack(producer.value().send_sync({.topic = "k", .value = "1", .id = "x"}));
+  });
+  EXPECT_EQ(result, "invalid-argument");
+}
+
 }  // namespace
 }  // namespace strandlog::sim

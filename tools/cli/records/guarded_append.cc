@@ -1,5 +1,7 @@
 #include "tools/cli/records/guarded_append.h"
 
+#include <algorithm>
+
 #include "base/decimal.h"
 #include "base/printable.h"
 #include "base/record_batch.h"
@@ -26,6 +28,8 @@ Result<void> GuardedAppend::add(client::Record record) {
     return Error{Code::kInvalidArgument,
                  "--id names one record, but the input has more; with --format jsonl, each line "
                  "can have its own header strandlog-id"};
+  if (id_ && std::ranges::count(record.headers, client::kMessageIdHeader, &client::Header::key) > 0)
+    return Error{Code::kInvalidArgument, "give either --id or the header strandlog-id"};
   bytes_ += kMinRecordBytes + (record.key ? record.key->size() : 0) +
             (record.value ? record.value->size() : 0);
   if (bytes_ > kMaxBatchBytes)
