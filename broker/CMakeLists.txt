@@ -257,7 +257,7 @@ strandlog_library(broker
     keys/key_scan.cc
     keys/key_tail.cc
     keys/key_view.cc
-    keys/partition_additions.cc
+    keys/placement_changes.cc
     log/partition_log.cc
     log/partition_log_counts.cc
     log/remote_cache.cc

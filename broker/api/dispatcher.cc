@@ -319,10 +319,10 @@ void Dispatcher::route(const Call& call, const wire::CreateTopicRequest& request
 }
 
 void Dispatcher::route(const Call& call, const wire::AlterTopicRequest& request) {
-  partitions_.partition_additions.admit(call.to, request, call.deadline_ms,
-                                        [this, to = call.to, request, ms = call.deadline_ms] {
-                                          cluster_.control.change_topic(to, request, ms);
-                                        });
+  partitions_.placement_changes.admit(call.to, request, call.deadline_ms,
+                                      [this, to = call.to, request, ms = call.deadline_ms] {
+                                        cluster_.control.change_topic(to, request, ms);
+                                      });
 }
 
 void Dispatcher::route(const Call& call, const wire::DeleteTopicRequest& request) {

@@ -15,7 +15,7 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
       key_context(context, log, pool),
       keys(key_context, space),
       key_lookups(key_context, keys),
-      partition_additions(context.router),
+      placement_changes(context.router),
       produce(context.config, producer_ids, context.turn, context.store, context.replicas,
               context.catalog, context.locator, context.health, context.metrics,
               context.reporter.conditions(), &keys),
@@ -123,7 +123,7 @@ void PartitionServices::resume() {
   key_context.resume();
   keys.resume();
   key_lookups.respond();
-  partition_additions.resume();
+  placement_changes.resume();
 }
 
 void PartitionServices::expire() {

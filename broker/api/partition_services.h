@@ -4,7 +4,7 @@
 #include "broker/api/append_queue.h"
 #include "broker/compaction/compactor.h"
 #include "broker/keys/key_lookups.h"
-#include "broker/keys/partition_additions.h"
+#include "broker/keys/placement_changes.h"
 #include "broker/log/remote_reader.h"
 #include "broker/partition/deletion_times.h"
 #include "broker/partition/fetch.h"
@@ -41,7 +41,7 @@ struct PartitionServices : Service {
   KeyContext key_context;
   KeyIndexes keys;
   KeyLookups key_lookups;
-  PartitionAdditions partition_additions;
+  PlacementChanges placement_changes;
   Produce produce;
   AppendQueue appends;
   Fetch fetch;

@@ -15,11 +15,14 @@ bool has_key_index(const SettingMap& settings) {
   return found != settings.end() && found->second == "true";
 }
 
+wire::Partitioner key_partitioner_of(const SettingMap& settings) {
+  const auto found = settings.find(kKeyPartitioner);
+  return found == settings.end() ? wire::Partitioner::kMurmur2
+                                 : wire::partitioner_named(found->second);
+}
+
 wire::KeyPlacement key_placement_of(const CatalogTopic& topic) {
-  const auto found = topic.settings.find(kKeyPartitioner);
-  return {found == topic.settings.end() ? wire::Partitioner::kMurmur2
-                                        : wire::partitioner_named(found->second),
-          static_cast<uint32_t>(topic.partitions.size())};
+  return {key_partitioner_of(topic.settings), static_cast<uint32_t>(topic.partitions.size())};
 }
 
 int64_t message_id_window_ms(const CatalogTopic& topic) {

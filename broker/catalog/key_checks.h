@@ -11,6 +11,7 @@ constexpr const char* kKeyExpiryAllowed = "key.expiry.allowed";
 constexpr const char* kMessageIdWindowMs = "message.id.window.ms";
 
 bool has_key_index(const SettingMap& settings);
+wire::Partitioner key_partitioner_of(const SettingMap& settings);
 wire::KeyPlacement key_placement_of(const CatalogTopic& topic);
 int64_t message_id_window_ms(const CatalogTopic& topic);
 

@@ -88,6 +88,7 @@ def test_kafka_producers_feed_the_index_if_they_place_their_keys():
         once = ("a", {"strandlog-id": "once"})
         errors = kafka_errors(k, [once, once, *keyed], partitioner="murmur2_random")
         same(errors, [None, "INVALID_RECORD"] + [None] * 10)
+        k.on_cluster("topic", "set", "t", "key.partitioner=crc32", code=6)
         same(k.on_cluster("get", "t", "k7").stdout, b"v\n")
 
 

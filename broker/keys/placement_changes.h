@@ -1,4 +1,5 @@
-// PartitionAdditions: refuses more partitions for an indexed topic that has records.
+// PlacementChanges: refuses more partitions, or another partitioner, for an indexed topic that has
+// records.
 #pragma once
 
 #include <list>
@@ -9,9 +10,9 @@ namespace strandlog::broker {
 
 /// They would move its keys. A record that arrives during the check is caught afterwards, when
 /// every partition is checked for misplaced keys.
-class PartitionAdditions {
+class PlacementChanges {
  public:
-  explicit PartitionAdditions(const Router& router) : router_(router) {}
+  explicit PlacementChanges(const Router& router) : router_(router) {}
 
   /// Fails the request, or calls `proceed`, now or in resume().
   void admit(const ReplyTo& to, const wire::AlterTopicRequest& request, uint32_t deadline_ms,
