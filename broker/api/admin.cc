@@ -282,6 +282,8 @@ wire::DescribePartitionsAnswer::Item Admin::describe(const wire::TopicPartition&
   item.open_transactions = oldest_open_transactions(state);
   for (const TrimGate::Hold& hold : replicas_.trim_gate().holds(here->spec.uid))
     item.holds.push_back({hold.name, std::max(hold.from, item.start)});
+  if (const std::string_view hold = replicas_.trim_gate().key_needs(*here).hold; !hold.empty())
+    item.holds.push_back({std::string(hold), item.start});
   // The catalog has this one, because it must outlive the leader.
   if (const CatalogTopic* topic = catalog_.topic(where.topic);
       topic &&

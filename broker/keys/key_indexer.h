@@ -47,6 +47,8 @@ class KeyIndexer {
   uint64_t stored_bytes() const { return index_ ? index_->head().bytes() : 0; }
   /// It is far behind the log.
   bool is_building() const { return is_building_; }
+  /// It cannot grow.
+  bool lacks_space() const;
 
  private:
   /// The offsets that one read has covered.
@@ -98,7 +100,7 @@ class KeyIndexer {
   uint64_t read_bytes_ = 0;       ///< the log's size then
   bool is_building_ = true;
   bool has_more_ = false;  ///< the last read was cut short
-  std::optional<Time> behind_since_, start_fell_at_, has_dead_postings_since_;
+  std::optional<Time> behind_since_, start_fell_at_, has_dead_postings_since_, lacks_space_since_;
   std::pair<Index, Offset> check_;  ///< the catalog's entry, and the log's end when it was seen
   Time scan_again_, merge_again_, fill_again_;
   // They use the rest, so they end first.

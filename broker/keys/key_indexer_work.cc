@@ -49,6 +49,11 @@ bool KeyIndexer::is_urgent(const Replica& replica) const {
            tail_.memory_bytes() > kEagerKeyTailBytes / 1024));
 }
 
+// Just after a start, the free space is not known yet.
+bool KeyIndexer::lacks_space() const {
+  return lacks_space_since_ && context_.turn.now >= lacks_space_since_->plus_ms(kAfterKeyFailureMs);
+}
+
 Time KeyIndexer::advance(Replica& replica) {
   const Time now = context_.turn.now;
   take_result(scan_, scan_again_);
@@ -108,9 +113,13 @@ Time KeyIndexer::start_scan(const Replica& replica) {
   Time next = is_behind ? due : kNoKeyWork;
   if (const uint64_t bytes = estimate_growth(head, replica);
       extends && !reserve(scan_reservation_, bytes)) {
-    on_failure({Code::kDiskFull, "it needs about " + human_bytes(bytes) + " of free disk space"});
+    lacks_space_since_ = lacks_space_since_.value_or(now);
+    if (lacks_space())
+      on_failure({Code::kDiskFull, "it needs about " + human_bytes(bytes) + " of free disk space"});
     extends = false;
-    next = now.plus_ms(kAfterKeyFailureMs);
+    next = now.plus_ms(kWorkAgainMs);
+  } else {
+    lacks_space_since_.reset();
   }
   const bool lacks_tail = replica.leads() && !covers(log.next_offset) &&
                           head.end >= log.start.offset && replica.high_watermark >= tail_.begin();

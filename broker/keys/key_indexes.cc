@@ -132,7 +132,12 @@ TrimGate::KeyNeeds KeyIndexes::needs_of(const Replica& replica) {
   const int64_t window_ms = message_id_window_ms(*topic);
   KeyIndexer* indexer = follow(*context_.replicas.find(replica.spec.uid));
   const Offset end = replica.stored->next_offset;
-  if (indexer == nullptr || !indexer->covers(end)) return {window_ms, window_ms};
+  // Records that are not indexed yet may have IDs. Sparing them must not keep a full disk full.
+  const bool is_stuck =
+      indexer != nullptr ? indexer->lacks_space() : !context_.state_store.abandoned().empty();
+  if (!is_stuck && (indexer == nullptr || !indexer->covers(end)))
+    return {"key index", window_ms, window_ms};
+  if (indexer == nullptr) return {};
   const int64_t since_ms = std::max<int64_t>(context_.turn.expiry_ms() - window_ms, 0);
   const bool has_ids = indexer->tail().has_ids() ||
                        std::ranges::any_of(indexer->index().head().runs, [&](const KeyRun& run) {
@@ -140,7 +145,8 @@ TrimGate::KeyNeeds KeyIndexes::needs_of(const Replica& replica) {
                        });
   const int64_t spared_ms = has_ids ? window_ms : 0;
   const auto loss = KeyView(context_, *indexer, replica, *topic, end).unaccepted_loss({});
-  return {spared_ms, loss && !loss->is_corrupt ? kForEverMs : spared_ms};
+  if (loss && !loss->is_corrupt) return {"lost keys", spared_ms, kForEverMs};
+  return {has_ids ? "message IDs" : "", spared_ms, spared_ms};
 }
 
 void KeyIndexes::on_event(const ReplicaEvent& event) {

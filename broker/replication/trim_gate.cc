@@ -68,7 +68,7 @@ std::optional<TrimGate::Hold> TrimGate::aging_hold(Uid uid) const {
 
 ExpiryRule TrimGate::expiry_rule(const Replica& replica) const {
   ExpiryRule rule = topic_rule_ ? topic_rule_(replica) : ExpiryRule{};
-  const KeyNeeds needs = key_rule_ ? key_rule_(replica) : KeyNeeds{};
+  const KeyNeeds needs = key_needs(replica);
   if (rule.ms >= 0) rule.ms = std::max(rule.ms, needs.retention_ms);
   rule.compaction_lag_ms = needs.compaction_lag_ms;
   for (const Hold& one : holds(replica.spec.uid)) {

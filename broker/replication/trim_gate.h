@@ -102,10 +102,14 @@ class TrimGate {
 
   /// For how long a leader's index of keys needs records to stay.
   struct KeyNeeds {
+    std::string_view hold;  ///< its name for operators; empty if it needs nothing
     int64_t retention_ms = 0, compaction_lag_ms = 0;
   };
   using KeyRule = std::function<KeyNeeds(const Replica&)>;
   void set_key_rule(KeyRule rule) { key_rule_ = std::move(rule); }
+  KeyNeeds key_needs(const Replica& replica) const {
+    return key_rule_ ? key_rule_(replica) : KeyNeeds{};
+  }
 
   /// Of the records below `end`, including those that are deleted already. Nothing if there are
   /// none, or if the log stores no such times.

@@ -162,6 +162,15 @@ def test_a_second_replay_skips_a_whole_append():
         same(k.on_cluster("cat", "copy").stdout, b"placed\npaid\nshipped\n")
 
 
+def test_compaction_names_the_ids_that_hold_it():
+    with c.Cluster(1) as k:
+        k.on_cluster("topic", "create", "t", *INDEXED, "--config=cleanup.policy=compact")
+        for number in range(2):
+            produce(k, b"v\n", "-k", "a", "--id", str(number))
+        assert b"message.id.window.ms" in k.on_cluster("topic", "compact", "t").stderr
+        assert "message IDs" in [hold["name"] for hold in k.json("partition", "describe", "t/0")["holds"]]
+
+
 def test_a_lookup_needs_the_right_to_read():
     with c.Cluster(1, secure=True) as k:
         k.on_cluster("topic", "create", "t", *INDEXED)

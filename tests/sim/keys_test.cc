@@ -171,6 +171,19 @@ class Keys : public testing::Test {
         },
         "no transfer");
   }
+  void fill() {
+    run([](client::Client& client) {
+      auto producer = client.producer({.compression = client::Compression::kNone}).value();
+      for (int i = 0; i < 3000; ++i) (void)producer.send({"k", {}, std::to_string(i), "x"}).ok();
+      return "";
+    });
+  }
+  void leave_no_room_for_an_index(size_t broker) {
+    story_.wait_ms(3000);
+    const store::Store::Figures space = story_.cluster.broker(broker).store().figures();
+    story_.disk(broker).leave_free(space.free_bytes - space.room_bytes + (20u << 10));
+    story_.wait_ms(3000);
+  }
   void compact() {
     ASSERT_TRUE(client::compact_logs(story_.cluster.port(), {{"k", 0}}, 5000, 30'000).ok());
   }
@@ -429,17 +442,10 @@ TEST_F(Keys, ALossIsAnErrorForOlderKeysUntilItIsAccepted) {
 
 TEST_F(Keys, AnIncompleteIndexNeitherServesNorGetsTheLeadership) {
   create({{"key.index", "false"}});
-  run([](client::Client& client) {
-    auto producer = client.producer({.compression = client::Compression::kNone}).value();
-    for (int i = 0; i < 3000; ++i) (void)producer.send({"k", {}, std::to_string(i), "x"}).ok();
-    return "";
-  });
+  fill();
   put({.topic = "k", .key = "a", .value = "1", .headers = {{client::kMessageIdHeader, "once"}}});
   const size_t full = 1 + leader() % 3;
-  story_.wait_ms(3000);
-  const store::Store::Figures space = story_.cluster.broker(full).store().figures();
-  story_.disk(full).leave_free(space.free_bytes - space.room_bytes + (20u << 10));
-  story_.wait_ms(3000);
+  leave_no_room_for_an_index(full);
 
   set({{"key.index", "true"}});
 
@@ -473,6 +479,29 @@ TEST_F(Keys, AnIdNeedsAResponse) {
     return text_of_ack(producer.value().send_sync({.topic = "k", .value = "1", .id = "x"}));
   });
   EXPECT_EQ(result, "invalid-argument");
+}
+
+TEST_F(Keys, ARestartIsNoLackOfSpace) {
+  create();
+  put("a", "1");
+  for (const size_t broker : {1U, 2U, 3U}) story_.kill(broker);
+  for (const size_t broker : {1U, 2U, 3U}) story_.start(broker);
+
+  EXPECT_EQ(get("a"), "0=1");
+  EXPECT_FALSE(health_says("cannot keep the index of keys"));
+}
+
+TEST_F(Keys, AnIndexWithoutSpaceDoesNotHoldRetention) {
+  create({{"key.index", "false"}, {"segment.ms", "500"}});
+  fill();
+  for (const size_t broker : {1U, 2U, 3U}) leave_no_room_for_an_index(broker);
+
+  set({{"key.index", "true"}});
+  story_.wait_ms(1000);
+  set({{"retention.ms", "1000"}});
+
+  story_.wait_ms(20'000);
+  EXPECT_EQ(story_.cluster.admin().describe_topic("k").value().partitions.at(0).start, 3000);
 }
 
 }  // namespace

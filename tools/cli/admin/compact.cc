@@ -30,6 +30,15 @@ Result<Exit> compact_topic(Invocation& invocation) {
                                              {"end", now.high_watermark},
                                              {"bytes_before", old_bytes},
                                              {"bytes", now.bytes}});
+    for (const client::LogHold& hold : now.holds) {
+      if (offset < now.high_watermark &&
+          (hold.name == "message IDs" || hold.name == "lost keys" || hold.name == "key index"))
+        invocation.note(name_of(where) + ": the records from offset " + std::to_string(offset) +
+                        " on are held by \"" + hold.name + "\"" +
+                        (hold.name == "lost keys"
+                             ? "; see `strandlog health`"
+                             : " until they are older than message.id.window.ms"));
+    }
     report.names.push_back(name_of(where));
     table.add({std::to_string(where.partition), std::to_string(offset),
                std::to_string(now.high_watermark), human_bytes(old_bytes), human_bytes(now.bytes)});
@@ -46,7 +55,7 @@ Command compact_command() {
       .path = "topic compact",
       .summary =
           "compact a topic now, and wait for it; records of open transactions and within "
-          "min.compaction.lag.ms stay",
+          "min.compaction.lag.ms or the window of message IDs stay",
       .options = {{.name = "partition",
                    .flag = 'p',
                    .type = OptionType::kList,
