@@ -340,7 +340,8 @@ void Shard::send() {
     if (announcement.damaged.size() < kMostFaultyTold) announcement.damaged.push_back(entries);
   }
   announcement.lacking = repair_->cut_logs.lacking(kMostFaultyTold);
-  announcement.indexing = partitions_->keys.indexing(kMostFaultyTold);
+  announcement.indexing = partitions_->keys.indexing(PeerHealth::kMaxIndexing);
+  cluster_->policy.give_way_to_indexes(announcement.indexing);
   peers_.flush(turn_.now, config_.heartbeat_ms, announcement);
   told_dropped_ = peers_.dropped();
   raft_messages_ = peers_.raft_messages();

@@ -1,6 +1,7 @@
 #include "broker/cluster/leadership_policy.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace strandlog::broker {
 namespace {
@@ -48,10 +49,34 @@ void LeadershipPolicy::give_way_to_space() {
     const auto& voters = led.group->membership().voters;
     auto roomy = static_cast<size_t>(std::count_if(voters.begin(), voters.end(), has_room));
     if (2 * roomy <= voters.size()) continue;
-    replicas_.hand_over(*replicas_.find(uid), [&](const raft::Member& heir) {
+    transfer(*replicas_.find(uid), [&](const raft::Member& heir) {
       return has_room(heir) && is_well(heir) && is_active(heir.broker);
     });
   }
+}
+
+void LeadershipPolicy::give_way_to_indexes(const std::vector<Uid>& indexing) {
+  if (turn_.now < checks_indexes_at_) return;
+  checks_indexes_at_ = turn_.now.plus_ms(kDrainAgainMs);
+  const std::set<Uid> before = std::exchange(indexing_leaders_, {});
+  for (const Uid uid : indexing) {
+    Replica* replica = replicas_.find(uid);
+    if (replica == nullptr || !replica->leads()) continue;
+    indexing_leaders_.insert(uid);
+    if (!before.contains(uid)) continue;
+    replicas_.hand_over(*replica, [this](const raft::Member& member) {
+      return health_.has_indexed(member) && is_well(member) && is_active(member.broker) &&
+             !health_.is_full(member.broker) && !health_.links().is_stopping(member.broker);
+    });
+  }
+}
+
+bool LeadershipPolicy::transfer(Replica& replica,
+                                const std::function<bool(const raft::Member&)>& may_lead) {
+  const auto is_ready = [&](const raft::Member& member) {
+    return may_lead(member) && !health_.is_indexing(member);
+  };
+  return replicas_.hand_over(replica, is_ready) || replicas_.hand_over(replica, may_lead);
 }
 
 void LeadershipPolicy::resign_for_faster_disks(const Replica& replica) {
@@ -93,7 +118,7 @@ void LeadershipPolicy::give_way(Replica& replica) {
     return is_well(heir) && is_active(heir.broker) &&
            !health_.is_damaged({heir.uid, heir.broker, heir.store});
   };
-  if (replicas_.hand_over(replica, is_whole)) return;
+  if (transfer(replica, is_whole)) return;
   std::set<Uid> others;
   for (const raft::Member& voter : replica.group->membership().voters) others.insert(voter.uid);
   others.erase(replica.spec.uid);

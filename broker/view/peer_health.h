@@ -110,6 +110,14 @@ class PeerHealth {
     const auto told = indexing_elsewhere_.find(member.broker);
     return told != indexing_elsewhere_.end() && told->second.contains(member.uid);
   }
+  /// A broker names at most so many of its replicas that are indexing.
+  static constexpr size_t kMaxIndexing = 1000;
+  /// Its broker has named all of those, and not this one.
+  bool has_indexed(const raft::Member& member) const {
+    const auto told = indexing_elsewhere_.find(member.broker);
+    return told != indexing_elsewhere_.end() && told->second.size() < kMaxIndexing &&
+           !told->second.contains(member.uid);
+  }
   /// Its journal has lost entries, which no leader is sending.
   bool is_truncated(const wire::CatalogReplica& replica) const;
   /// The replica is in service, but has corrupt entries.

@@ -454,6 +454,16 @@ TEST_F(Keys, AnIncompleteIndexNeitherServesNorGetsTheLeadership) {
   story_.wait_ms(3000);
   EXPECT_FALSE(story_.cluster.admin().transfer_leader("k", 0, static_cast<int32_t>(full)).ok());
   EXPECT_TRUE(health_says("cannot keep the index of keys"));
+
+  const size_t old = leader(), other = 6 - old - full;
+  story_.kill(other);
+  put("b", "only the full broker has this too");
+  story_.kill(old);
+  story_.start(other);
+  EXPECT_EQ(ask(leader(), "a"), "error") << "I72";
+  EXPECT_EQ(get("a"), "3000=1");
+  EXPECT_EQ(leader(), other);
+  story_.start(old);
   story_.disk(full).leave_free(1u << 30);
   lead_from(full);
   EXPECT_EQ(get("a"), "3000=1");
