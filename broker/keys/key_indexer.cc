@@ -8,7 +8,6 @@
 
 namespace strandlog::broker {
 namespace {
-constexpr size_t kMaxKeyTailBytes = 32u << 20;  // of a broker
 constexpr int64_t kAwaitLogStartMs = 2000;
 }  // namespace
 
@@ -139,6 +138,8 @@ void KeyIndexer::follow_tail(const Replica& replica) {
   if (term != tail_term_ || (term != Term{} && tail_.end() != log.next_offset)) {
     tail_.restart(term == Term{} ? Offset{} : log.next_offset);
     if (term != tail_term_) check_ = {};
+    fill_again_ = {};
+    oversized_from_.reset();
     tail_term_ = term;
     context_.changed.insert(uid_);
   }
@@ -155,12 +156,11 @@ void KeyIndexer::on_append(KeyedBatch batch) {
   if (tail_term_ == Term{} || batch.base != tail_.end()) return;
   tail_.append(std::move(batch));
   count_tail();
-  if (context_.tail_bytes <= kMaxKeyTailBytes) return;
-  // A small tail is not the cause, and its partition must not wait for another one's index.
-  while (context_.tail_bytes > kMaxKeyTailBytes && tail_.memory_bytes() > kMaxKeyTailBytes / 512) {
-    tail_.drop_below(tail_.batches().front().end);
-    count_tail();
-  }
+}
+
+void KeyIndexer::shrink_tail(size_t bytes) {
+  while (tail_.memory_bytes() > bytes) tail_.drop_below(tail_.batches().front().end);
+  count_tail();
   context_.changed.insert(uid_);
 }
 

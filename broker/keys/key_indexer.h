@@ -44,6 +44,10 @@ class KeyIndexer {
 
   /// The leader has appended it. Anything else that takes offsets makes the tail start over.
   void on_append(KeyedBatch batch);
+  /// Drops the oldest batches of the tail, until it has at most so many bytes.
+  void shrink_tail(size_t bytes);
+  /// The keys after the index are too many for the tail, so only the index can close the gap.
+  bool is_gap_oversized() const { return index_ && oversized_from_ == index_->head().end; }
   uint64_t stored_bytes() const { return index_ ? index_->head().bytes() : 0; }
   /// It is far behind the log.
   bool is_building() const { return is_building_; }
@@ -102,6 +106,7 @@ class KeyIndexer {
   bool has_more_ = false;  ///< the last read was cut short
   std::optional<Time> behind_since_, start_fell_at_, has_dead_postings_since_, lacks_space_since_;
   std::pair<Index, Offset> check_;  ///< the catalog's entry, and the log's end when it was seen
+  std::optional<Offset> oversized_from_;
   Time scan_again_, merge_again_, fill_again_;
   // They use the rest, so they end first.
   std::optional<Async<>> scan_, merge_;

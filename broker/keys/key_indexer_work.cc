@@ -247,17 +247,16 @@ Async<> KeyIndexer::fill_tail() {
   fill_again_ = context_.turn.now.plus_ms(kKeyScanMs);
   const Offset begin = index_->head().end, end = tail_.begin();
   std::vector<KeyedBatch> batches;
-  size_t bytes = 0;
+  size_t bytes = tail_.memory_bytes();
   for (Offset next = begin; next < end;) {
     AWAIT_ASSIGN(Read found, read(Purpose::kTail, next, end));
     bytes += found.range.memory_bytes;
-    if (found.range.end <= next || !found.range.losses.empty() ||
-        context_.tail_bytes + bytes > kEagerKeyTailBytes)
+    if (bytes > kEagerKeyTailBytes) oversized_from_ = begin;
+    if (found.range.end <= next || !found.range.losses.empty() || bytes > kEagerKeyTailBytes)
       co_return {};
     std::ranges::move(found.range.batches, std::back_inserter(batches));
     next = found.range.end;
   }
-  fill_again_ = {};
   if (begin < end && tail_.begin() == end) tail_.prepend(begin, std::move(batches));
   count_tail();
   co_return {};

@@ -11,7 +11,7 @@ namespace {
 
 constexpr int64_t kFindKeyIndexesMs = 200, kWatchKeysMs = 1000, kCleanKeyIndexesMs = 2000;
 constexpr int64_t kFlushKeyIndexesMs = 15'000, kLongKeyWaitMs = 30'000;
-constexpr size_t kMaxKeyReports = 4096;
+constexpr size_t kMaxKeyReports = 4096, kMaxKeyTailBytes = 32u << 20;
 
 std::string partition_name(const Replica& replica) {
   return replica.spec.topic_name + "/" + std::to_string(replica.spec.partition);
@@ -207,10 +207,35 @@ void KeyIndexes::resume() {
     partitions_.at(uid).wakes_at.reset();
     context_.changed.insert(uid);
   }
+  shrink_tails();
   context_.room_bytes = space_.room_for_indexes();
   for (const Uid uid : std::exchange(context_.changed, {})) advance(uid);
   space_.reserve_for_indexes(context_.reserved_bytes);
   send_reports();
+}
+
+// The largest one is the cause, and other partitions must not wait for its transaction.
+void KeyIndexes::shrink_tails() {
+  while (context_.tail_bytes > kMaxKeyTailBytes) {
+    const auto largest = std::ranges::max_element(
+        partitions_, {}, [](const auto& one) { return one.second.indexer->tail().memory_bytes(); });
+    KeyIndexer& indexer = *largest->second.indexer;
+    indexer.shrink_tail(indexer.tail().memory_bytes() / 2);
+  }
+}
+
+Result<void> KeyIndexes::check_transaction_size(Replica& leader, int64_t producer) {
+  const KeyIndexer* indexer = follow(leader);
+  if (indexer == nullptr || !indexer->is_gap_oversized() ||
+      indexer->covers(leader.stored->next_offset))
+    return {};
+  const auto& open = leader.stored->producers.transactions().open();
+  const auto own = open.find(producer);
+  if (own == open.end() || own->second.first_offset > indexer->index().head().end) return {};
+  return Error{
+      Code::kInvalidArgument,
+      "the partition has got more than 16 MiB of keys and message IDs since this transaction "
+      "began, which is the limit for one with IDs: abort it, and use shorter ones"};
 }
 
 Time KeyIndexes::next_deadline() const {

@@ -24,6 +24,8 @@ class KeyIndexes {
   std::shared_ptr<const IdProber> prober_for(const wire::TopicPartition& where);
   /// kInvalidArgument if retention can delete a key's last record, and the topic does not allow it.
   Result<void> check_keeps_keys(const CatalogTopic& topic) const;
+  /// kInvalidArgument if view() would be busy until the producer's own transaction has ended.
+  Result<void> check_transaction_size(Replica& leader, int64_t producer);
   void report_misplaced_key(const Replica& leader);
   /// At most so many of the replicas whose index is far behind.
   std::vector<Uid> indexing(size_t most) const;
@@ -46,6 +48,7 @@ class KeyIndexes {
   /// Raises conditions, and notes the verdict on its keys. True if it must do so again.
   bool watch_leader(Replica& leader, Partition& partition, KeyIndexer* indexer);
   TrimGate::KeyNeeds needs_of(const Replica& replica);
+  void shrink_tails();
   void send_reports();
   void clean_up();
 

@@ -78,6 +78,8 @@ Result<size_t> Produce::judge_keys(const wire::ProduceRequest::Item& item,
     return batches.size();
   Replica& leader = *accepted.replica;
   const Offset next = leader.stored->next_offset;
+  if (const auto producer = store::transactional_producer_of(fresh.front().bytes))
+    TRY(keys_->check_transaction_size(leader, *producer));
   ASSIGN(const KeyView view, keys_->view(leader, next));
   std::vector<JudgedBatch> judged;
   for (const Batch& batch : fresh)

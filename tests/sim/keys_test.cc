@@ -514,5 +514,22 @@ TEST_F(Keys, AnIndexWithoutSpaceDoesNotHoldRetention) {
   EXPECT_EQ(story_.cluster.admin().describe_topic("k").value().partitions.at(0).start, 3000);
 }
 
+TEST_F(Keys, ATransactionWithTooManyKeysFailsInsteadOfWaitingForItself) {
+  create();
+  const std::string result = run([](client::Client& client) {
+    auto producer = client.producer({.transactional_id = "large"}).value();
+    EXPECT_TRUE(producer.init_transactions().ok() && producer.begin_transaction().ok());
+    for (int i = 0; i < 9000; ++i)
+      (void)producer.send({"k", {}, std::to_string(i) + std::string(4000, 'k'), "x"}).ok();
+    EXPECT_TRUE(producer.flush(client::milliseconds(60'000)).ok());
+    const auto ack = producer.send_sync({.topic = "k", .value = "x", .id = "last"});
+    EXPECT_TRUE(producer.abort_transaction().ok());
+    return text_of_ack(ack);
+  });
+
+  EXPECT_EQ(result, "invalid-argument");
+  EXPECT_EQ(get("a"), "absent");
+}
+
 }  // namespace
 }  // namespace strandlog::sim
