@@ -12,6 +12,7 @@
 namespace strandlog::broker {
 
 /// Requests leave in their order of arrival, on which the order of a producer's records depends.
+/// A search for message IDs can take long, so requests for other topics overtake it.
 /// A scan decides nothing: Produce validates each batch itself that has no scan, or whose scan does
 /// not follow the topic's rules. So responses do not depend on the number of threads.
 class ScanQueue {
@@ -21,9 +22,7 @@ class ScanQueue {
 
   /// The caller limits bytes().
   void push(Backlog::Item request, IdProbers probers = {});
-  bool is_ready() const {
-    return !waiting_.empty() && (!waiting_.front().job || waiting_.front().job->is_done);
-  }
+  bool is_ready() const { return next_ready() < waiting_.size(); }
   /// Only while is_ready().
   Backlog::Item pop();
   size_t bytes() const { return bytes_; }
@@ -36,7 +35,11 @@ class ScanQueue {
   struct Waiting {
     Backlog::Item request;
     std::shared_ptr<Job> job;  ///< null if the hand-off would cost more than the scan
+    bool may_be_overtaken = false;
   };
+
+  /// Its position, or the number of all.
+  size_t next_ready() const;
 
   const BrokerConfig& config_;
   JobPool* pool_;

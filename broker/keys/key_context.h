@@ -15,6 +15,9 @@ namespace strandlog::broker {
 /// After each wait, a coroutine must look its replica up again.
 class KeyContext : public ShardContext {
  public:
+  /// They may wait for the disk, so producers and lookups each yield after so many.
+  static constexpr uint64_t kPageReadsPerTurn = 1024;
+
   /// Without a `pool`, jobs run on the event loop.
   KeyContext(const ShardContext& context, PartitionLog& partition_log, JobPool* pool);
   KeyContext(const KeyContext&) = delete;
@@ -59,6 +62,7 @@ class KeyContext : public ShardContext {
   uint64_t reserved_bytes = 0;
   uint64_t room_bytes = 0;  ///< the most that they can reserve
   uint64_t last_machine = 0;
+  uint64_t page_reads = 0;  ///< on the event loop; an upper estimate
   bool is_unflushed = false;
 
  private:

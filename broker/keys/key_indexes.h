@@ -15,6 +15,8 @@ class KeyIndexes {
   KeyIndexes(KeyContext& context, SpaceAccount& space);
 
   bool empty() const { return partitions_.empty(); }
+  /// It rises with the work that views do on the event loop.
+  uint64_t page_reads() const { return context_.page_reads; }
   /// For a leader, of the records below `end`. kUnsupported if its topic has no index, and kBusy
   /// while the index is incomplete.
   Result<KeyView> view(Replica& leader, Offset end);

@@ -108,7 +108,19 @@ Task<KeyLookups::Found> KeyLookups::look_up(const Query& query, Progress& progre
   co_return found;
 }
 
+bool KeyLookups::has_time_left() {
+  if (context_.turn.now >= counts_until_) {
+    counts_until_ = context_.turn.now.plus_ms(1);
+    earlier_reads_ = context_.page_reads;
+  }
+  return context_.page_reads - earlier_reads_ < KeyContext::kPageReadsPerTurn;
+}
+
 Async<KeyView> KeyLookups::view_for(const Query& query) {
+  while (!has_time_left()) {
+    auto yielding = context_.pause(1);
+    co_await yielding;
+  }
   std::optional<Offset> end;
   for (const Time until = context_.turn.now.plus_ms(kAwaitIndexMs);;) {
     Replica* leader = context_.locator.leading(query.where).replica;

@@ -42,6 +42,7 @@ class KeyLookups {
 
   Task<PendingResponse> serve(wire::ReadKeysRequest request, Time deadline);
   Task<Found> look_up(const Query& query, Progress& progress);
+  bool has_time_left();
   /// The leader's view of the committed records that the query covers. It waits a moment for an
   /// index that is behind.
   Async<KeyView> view_for(const Query& query);
@@ -56,6 +57,8 @@ class KeyLookups {
   KeyIndexes& indexes_;
   uint64_t& lookups_total_;
   Slots reads_;
+  Time counts_until_;
+  uint64_t earlier_reads_ = 0;
   std::list<Serving> serving_;
 };
 

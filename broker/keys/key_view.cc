@@ -60,6 +60,7 @@ Result<std::optional<KeyHit>> KeyView::last_record(std::string_view key) const {
   ASSIGN(std::optional<KeyHit> found, last_in_tail(name, std::nullopt));
   if (!found) {
     const KeyIndex& index = indexer_.index();
+    context_.page_reads += index.head().runs.size();
     const auto indexed = find_last(index.rows(), index.head().runs, name, end_);
     if (!indexed.ok()) return failed(indexed.error());
     found = *indexed;
@@ -81,6 +82,7 @@ Result<std::optional<KeyHit>> KeyView::find_id(const RecordKeys& keys, size_t en
     std::span<const KeyRun> runs = index.head().runs;
     while (probe != nullptr && !runs.empty() && runs.front().end <= probe->end)
       runs = runs.subspan(1);
+    context_.page_reads += runs.size();
     const auto indexed = find_last(index.rows(), runs, name, end_, since_ms);
     if (!indexed.ok()) return failed(indexed.error());
     found = *indexed || probe == nullptr ? *indexed : probe->last[entry];
@@ -103,6 +105,7 @@ Result<KeyView::History> KeyView::history(std::string_view key, Offset from, siz
     page.loss->is_accepted = context_.log.is_loss_accepted(leader_, loss->end);
   }
   if (from >= to) return page;
+  context_.page_reads += head.runs.size();
   if (const auto found = find_all(index.rows(), head.runs, name, from, to, limit + 1, page.offsets);
       !found.ok())
     return failed(found.error());

@@ -100,7 +100,11 @@ Result<size_t> Produce::judge_keys(const wire::ProduceRequest::Item& item,
     TRY(keys_->check_keeps_keys(topic));
     TRY(check_keys_are_placed(topic));
   }
-  ASSIGN(accepted.refusal, judge_batches(view, judged, next, duplicates_left_));
+  const uint64_t reads = keys_->page_reads();
+  auto verdict = judge_batches(view, judged, next, duplicates_left_);
+  unpacked_in_turn_ +=
+      (keys_->page_reads() - reads) * (kUnpackedBytesPerTurn / KeyContext::kPageReadsPerTurn);
+  ASSIGN(accepted.refusal, std::move(verdict));
   if (!accepted.refusal) return batches.size();
   duplicates_left_ -= std::min(duplicates_left_, accepted.refusal->duplicates.size());
   accepted.refusal->batch += static_cast<uint32_t>(first);

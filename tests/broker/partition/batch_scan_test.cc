@@ -66,5 +66,31 @@ TEST(ScanQueue, NoRequestOvertakesOneThatIsBeingScanned) {
   EXPECT_EQ(queue.bytes(), 0U);
 }
 
+TEST(ScanQueue, OnlyOtherTopicsOvertakeASearchForIds) {
+  BrokerConfig config;
+  config.min_job_cost = 1;
+  HeldJobs pool;
+  ScanQueue queue(config, &pool);
+  const auto prober =
+      std::make_shared<const IdProber>([](const RecordKeys&) { return std::nullopt; });
+  std::mt19937 random(std::ranges::size(pool.jobs));
+  for (uint32_t number = 0; number < 3; ++number) {
+    Backlog::Item request;
+    request.produce.emplace().items = {{{TopicId{{0, number / 2}}, number}}};
+    if (number == 0) request.frames = {random_batch(random)};
+    queue.push(std::move(request), number == 0 ? IdProbers{{0, prober}} : IdProbers());
+  }
+  std::vector<uint32_t> order;
+  const auto pop_all = [&] {
+    while (queue.is_ready()) order.push_back(queue.pop().produce.value().items[0].where.partition);
+  };
+
+  pop_all();
+  pool.jobs.at(0)();
+  pop_all();
+
+  EXPECT_EQ(order, (std::vector<uint32_t>{2, 0, 1}));
+}
+
 }  // namespace
 }  // namespace strandlog::broker
