@@ -36,7 +36,13 @@ void Fence::raise(const wire::TopicPartition& where, int64_t producer, uint32_t 
     std::erase_if(floors_,
                   [&](const auto& entry) { return entry.second.used.plus_ms(kKeptMs) <= now; });
   }
-  if (floors_.size() >= kMostKept) floors_.erase(floors_.begin());
+  // Refused conditions and IDs fill the table in ordinary use, so the oldest tenth goes at once.
+  if (floors_.size() >= kMostKept && !floors_.contains({where, producer})) {
+    std::vector<decltype(floors_)::iterator> all;
+    for (auto one = floors_.begin(); one != floors_.end(); ++one) all.push_back(one);
+    std::ranges::stable_sort(all, {}, [](const auto& one) { return one->second.used; });
+    for (size_t i = 0; i < kMostKept / 10; ++i) floors_.erase(all[i]);
+  }
   Floor& floor = floors_[{where, producer}];
   floor.attempt = std::max(floor.attempt, attempt);
   floor.used = now;

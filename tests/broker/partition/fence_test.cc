@@ -29,6 +29,15 @@ TEST(Fence, RefusesAnOldAttemptOnceALaterOneWasHeardOf) {
   EXPECT_FALSE(fence.admits(kHere, {7, 0}, kNow));
 }
 
+TEST(Fence, ForgetsTheOldestProducersWhenItIsFull) {
+  Fence fence;
+  for (int64_t producer = 30'000; producer > 0; --producer)
+    fence.close(kHere, {producer, 0}, kNow.plus_ms(30'000 - producer));
+
+  for (int64_t producer = 1; producer < 9000; ++producer)
+    ASSERT_FALSE(fence.admits(kHere, {producer, 0}, kNow.plus_ms(30'000)));
+}
+
 TEST(Fence, StaysAsHighAsItEverWas) {
   Fence fence;
   fence.close(kHere, {7, 5}, kNow);
