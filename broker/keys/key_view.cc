@@ -139,14 +139,26 @@ std::optional<wire::KeyLoss> KeyView::unaccepted_loss(Offset from) const {
 }
 
 Error KeyView::error_of(const wire::KeyLoss& loss) const {
+  constexpr size_t kMaxNamedPartitions = 100;
   const uint32_t partition = leader_.spec.partition;
+  // A forced recovery's loss ends at the offset floor. So every broker advises the same command.
+  SettingMap settings = topic_.settings;
+  for (uint32_t other = 0, named = 0;
+       !loss.is_corrupt && other < topic_.partitions.size() && named < kMaxNamedPartitions;
+       ++other) {
+    const Offset floor = topic_.partitions[other].offset_floor;
+    if (floor == Offset{} || accepts_corruption(settings, other, floor.previous())) continue;
+    std::string more = with_accepted_corruption(settings, other, floor.previous());
+    settings[kAcceptedCorruption] = std::move(more);
+    ++named;
+  }
   return {Code::kLost,
           "offsets " + std::to_string(loss.begin.value) + " to " + std::to_string(loss.end.value) +
               " of " + topic_.name + "/" + std::to_string(partition) +
               (loss.is_corrupt ? " are corrupt" : " are lost") +
               ", and may have had a key's last record; to accept that, run `strandlog topic set " +
               topic_.name + " " + kAcceptedCorruption + "=" +
-              with_accepted_corruption(topic_.settings, partition, loss.end.previous()) + "`"};
+              with_accepted_corruption(settings, partition, loss.end.previous()) + "`"};
 }
 
 }  // namespace strandlog::broker

@@ -418,8 +418,8 @@ TEST_F(Keys, NoKeyIsServedWhileOneMayBeInAnotherPartition) {
 }
 
 TEST_F(Keys, ALossIsAnErrorForOlderKeysUntilItIsAccepted) {
-  create({{"cleanup.policy", "compact"}});
-  put("a", "old");
+  create({{"cleanup.policy", "compact"}}, 3);
+  const std::string old = put("a", "old");
   story_.wait_ms(1000);
   story_.kill(1);
   put("a", "lost");
@@ -433,11 +433,13 @@ TEST_F(Keys, ALossIsAnErrorForOlderKeysUntilItIsAccepted) {
   EXPECT_EQ(get("b"), offset + "=new");
   EXPECT_EQ(get("a"), "lost") << "I72";
   EXPECT_EQ(put("c", "x", kNoRecord), "lost") << "I72";
-  EXPECT_TRUE(health_says("accepted.corruption=0:" + std::to_string(std::stoll(offset) - 1)));
+  const std::string last = std::to_string(std::stoll(offset) - 1);
+  const std::string all = "0:" + last + ",1:" + last + ",2:" + last;
+  EXPECT_TRUE(health_says("accepted.corruption=" + all + "`"));
 
-  set({{"accepted.corruption", "*"}});
+  set({{"accepted.corruption", all}});
   story_.wait_ms(1000);
-  EXPECT_EQ(get("a"), "0=old");
+  EXPECT_EQ(get("a"), old + "=old");
 }
 
 TEST_F(Keys, AnIncompleteIndexNeitherServesNorGetsTheLeadership) {
