@@ -62,6 +62,7 @@ def test_the_command_appends_on_a_condition_and_once():
         for _ in range(2):
             produce(k, b"keyless\n", "--id", "once")
         same(sum(one["end"] for one in k.partitions("t")), 4)
+        assert b"key.expiry.allowed" in k.on_cluster("topic", "set", "t", "retention.ms=365d").stderr
 
 
 def test_a_topic_that_cannot_keep_the_promise_names_its_config():

@@ -167,6 +167,21 @@ void note_change(const Invocation& invocation, const client::SettingsPlan& plan)
   if (!plan.loss.is_none()) invocation.note(loss_text(plan.loss));
 }
 
+bool stops_conditions(const SettingMap& settings, const client::SettingsPlan& plan) {
+  const auto has = [&](const char* name, const char* value) {
+    const auto found = settings.find(name);
+    return found != settings.end() && found->second == value;
+  };
+  const auto begins_expiry = [](const client::SettingsPlan::Change& change) {
+    return change.before.value != change.after.value &&
+           (change.after.name == "cleanup.policy"
+                ? change.before.value == "compact"
+                : change.after.name.starts_with("retention.") && change.before.value == "-1");
+  };
+  return has("key.index", "true") && !has("key.expiry.allowed", "true") &&
+         !has("cleanup.policy", "compact") && std::ranges::any_of(plan.changes, begins_expiry);
+}
+
 bool may_delete(const client::TopicChange& change) {
   const auto deletes = [](const std::string& name) {
     return name.find("retention") != std::string::npos || name == "cleanup.policy" ||
@@ -202,6 +217,10 @@ Result<Exit> set_settings(Invocation& invocation) {
   }
   ASSIGN(const auto topic, alter(invocation, admin, change));
   if (plan.ok()) note_change(invocation, *plan);
+  if (plan.ok() && stops_conditions(topic.settings, *plan))
+    print_warning(
+        "while retention can delete its records, the topic refuses conditional appends, unless you "
+        "set key.expiry.allowed=true");
   Report report{.document = {{"topic", topic.name}, {"settings", topic.settings}}};
   report.table = "TOPIC " + topic.name + "\n" + settings_text(topic);
   report.names = {topic.name};
