@@ -7,7 +7,7 @@ namespace strandlog::tools {
 std::string noun_overview(size_t width) {
   constexpr size_t kColumn = 29;
   static const std::vector<std::pair<std::string, const char*>> kNouns = {
-      {"produce, consume", "write and read records"},
+      {"produce, consume, get", "write and read records"},
       {"cat, tail, replay", "search, follow and copy records"},
       {"topic, partition", "topics, settings and files"},
       {"group, offsets", "consumer groups and their lag"},
