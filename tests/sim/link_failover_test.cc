@@ -69,7 +69,10 @@ class FailoverStory : public LinkedClusters {
     for (const auto& [job, offset] : jobs)
       require(results.contains(job) || repeated.contains(job), "a finished job lacks its result");
     require(!debits.empty() && next > 0 && repeated.size() < jobs.size(),
-            "the standby has none of the progress");
+            "the standby lacks a kind of progress: " + std::to_string(debits.size()) +
+                " debits, offset " + std::to_string(next) + ", and " +
+                std::to_string(repeated.size()) + " of " + std::to_string(jobs.size()) +
+                " jobs to run");
   }
 
  private:
