@@ -3,6 +3,7 @@
 #include <future>
 #include <set>
 
+#include "strandlog/keys.h"
 #include "strandlog/replay.h"
 #include "tests/library/live.h"
 
@@ -30,7 +31,8 @@ struct Application {
         writer(client
                    .producer({.max_block = timeout,
                               .transactional_id = "x" + std::to_string(timeout.count())})
-                   .value()) {
+                   .value()),
+        keys(client.key_reader(timeout).value()) {
     change.name = "t";
     EXPECT_TRUE(live.producer.send_sync(record("t", "x", 0)));
     EXPECT_TRUE(eventually([&] {
@@ -153,6 +155,16 @@ struct Application {
                 CALL(client.queue_consumer("q")),
                 CALL(client.replay({.topic = "t"})),
                 CALL(client.admin()),
+                CALL(client.key_reader()),
+            },
+            {
+                CALL(keys.get("t", "a")),
+                CALL(keys.history("t", "a")),
+            },
+            {
+                CALL(producer.send_if(0, {keyed})),
+                CALL(producer.try_send_if(0, {keyed})),
+                CALL(producer.send_if_sync(0, {keyed})),
             },
             {
                 CALL(producer.send(record("t", "x", 0))),
@@ -231,6 +243,8 @@ struct Application {
   Client client;
   Admin admin = client.admin();
   Producer producer, writer;
+  KeyReader keys;
+  const Record keyed{.topic = "t", .key = "a", .value = "x"};
   Consumer reader = client.consumer({}).value();
   Consumer member = member_of(client, "g" + std::to_string(++groups));
   Result<QueueConsumer> queue = Error{};
@@ -257,7 +271,8 @@ void expect_complete(const std::vector<Calls>& lists) {
   for (const Calls& calls : lists) {
     for (const auto& [name, call] : calls) called += name;
   }
-  for (const std::string header : {"admin.h", "client.h", "consumer.h", "producer.h", "queue.h"}) {
+  for (const std::string header :
+       {"admin.h", "client.h", "consumer.h", "keys.h", "producer.h", "queue.h"}) {
     std::ifstream file(STRANDLOG_SOURCE_DIR "/client/include/strandlog/" + header);
     std::string line;
     while (std::getline(file, line) && !line.starts_with("class STRANDLOG_API")) continue;

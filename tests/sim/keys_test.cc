@@ -442,7 +442,7 @@ TEST_F(Keys, ALossIsAnErrorForOlderKeysUntilItIsAccepted) {
   EXPECT_EQ(get("a"), old + "=old");
 }
 
-TEST_F(Keys, AnIncompleteIndexNeitherServesNorGetsTheLeadership) {
+TEST_F(Keys, AnIncompleteIndexNeitherGetsNorKeepsTheLeadership) {
   create({{"key.index", "false"}});
   fill();
   put({.topic = "k", .key = "a", .value = "1", .headers = {{client::kMessageIdHeader, "once"}}});
@@ -462,8 +462,9 @@ TEST_F(Keys, AnIncompleteIndexNeitherServesNorGetsTheLeadership) {
   put("b", "only the full broker has this too");
   story_.kill(old);
   story_.start(other);
-  EXPECT_EQ(ask(leader(), "a"), "error") << "I72";
-  EXPECT_EQ(get("a"), "3000=1");
+  EXPECT_EQ(leader(), full);
+  EXPECT_EQ(get("a"), "3000=1") << "I72";  // from its tail
+  story_.wait_ms(8000);
   EXPECT_EQ(leader(), other);
   story_.start(old);
   story_.disk(full).leave_free(1u << 30);

@@ -68,7 +68,7 @@ class IndexedLog {
       const auto value = is_tombstone(at) ? std::nullopt : std::optional(ByteView());
       CHECK(builder.add({.key = view_of(key), .value = value}).ok());
     }
-    const auto keys = RecordKeys::of(builder.build(Codec::kNone).value(), 0).value();
+    const auto keys = RecordKeys::of(builder.build(Codec::kNone).value(), INT32_MAX).value();
     return {base, end, 0, {}, std::make_shared<const RecordKeys>(keys)};
   }
 

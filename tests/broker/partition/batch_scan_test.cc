@@ -76,7 +76,7 @@ TEST(ScanQueue, OnlyOtherTopicsOvertakeASearchForIds) {
   std::mt19937 random(std::ranges::size(pool.jobs));
   for (uint32_t number = 0; number < 3; ++number) {
     Backlog::Item request;
-    request.produce.emplace().items = {{{TopicId{{0, number / 2}}, number}}};
+    request.produce.emplace().items = {{{TopicId{{static_cast<uint8_t>(number / 2)}}, number}}};
     if (number == 0) request.frames = {random_batch(random)};
     queue.push(std::move(request), number == 0 ? IdProbers{{0, prober}} : IdProbers());
   }
