@@ -37,6 +37,11 @@ public class Keys {
       synchronized (this) {
         if (isOver) return;
         String text = error == null ? new String(reply.getData()) : error.toString();
+        // The server can acknowledge a write before it has stopped counting it as in flight.
+        if (text.contains("\"err_code\":10164")) {
+          begin(chain, sequence);
+          return;
+        }
         if (error != null || text.contains("\"error\"")) {
           System.err.println(text);
           Runtime.getRuntime().halt(1);
