@@ -69,9 +69,9 @@ class DeletionCounter final : public rocksdb::TablePropertiesCollector {
     const char* Name() const override { return "DeletionCounter"; }
   };
 
-  rocksdb::Status AddUserKey(const rocksdb::Slice&, const rocksdb::Slice&, rocksdb::EntryType type,
-                             rocksdb::SequenceNumber, uint64_t) override {
-    ++entries_;
+  rocksdb::Status AddUserKey(const rocksdb::Slice&, const rocksdb::Slice& value,
+                             rocksdb::EntryType type, rocksdb::SequenceNumber, uint64_t) override {
+    entries_ += 1 + value.size() / kBytesPerEntry;
     deletions_ += type == rocksdb::kEntryDelete ? 1 : 0;
     has_range_ |= type == rocksdb::kEntryRangeDeletion;
     return {};
@@ -85,6 +85,8 @@ class DeletionCounter final : public rocksdb::TablePropertiesCollector {
 
  private:
   static constexpr uint64_t kManyDeletions = 64;
+  /// A large row counts as several, because taking it down costs more.
+  static constexpr uint64_t kBytesPerEntry = 256;
   uint64_t entries_ = 0, deletions_ = 0;
   bool has_range_ = false;
 };
@@ -118,7 +120,8 @@ rocksdb::Options options(rocksdb::Env& env) {
   // Files: few, and none that grows for ever.
   o.target_file_size_base = 4u << 20;
   o.target_file_size_multiplier = 4;
-  o.max_bytes_for_level_base = 16u << 20;
+  o.level0_file_num_compaction_trigger = 8;
+  o.max_bytes_for_level_base = 32u << 20;
   o.max_manifest_file_size = 1u << 20;
   o.manifest_preallocation_size = 16u << 10;
   o.table_properties_collector_factories.push_back(std::make_shared<DeletionCounter::Factory>());
