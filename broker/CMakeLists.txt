@@ -244,6 +244,7 @@ strandlog_library(broker
     log/fetch_sessions.cc
     log/gap_index.cc
     log/holes.cc
+    keys/batch_cache.cc
     keys/key_context.cc
     keys/key_head.cc
     keys/key_index.cc

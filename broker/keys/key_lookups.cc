@@ -209,25 +209,19 @@ Async<Offset> KeyLookups::read_records(const Query& query, std::span<const Offse
       entries.push_back(entry);
     return true;
   });
-  const auto end = std::ranges::lower_bound(offsets, run.end);
+  const std::span<const Offset> wanted(offsets.begin(), std::ranges::lower_bound(offsets, run.end));
   for (const EntryView& entry : entries) {
-    const auto extracted = std::make_shared<Extracted>();
-    const std::function<Result<void>()> job =
-        [extracted, owners = run.entries, body = entry.body, key = query.key,
-         wanted = std::vector(offsets.begin(), end),
-         limit = std::max<size_t>(context_.config.max_unpacked_bytes, entry.body.size())] {
-          return visit_records(body, limit, extracted->scratch, [&](const RecordView& record) {
-            if (record.offset >= wanted.front() && record.key && text_of(*record.key) == key &&
-                std::ranges::binary_search(wanted, record.offset))
-              extracted->records.push_back(record);
-            return record.offset < wanted.back();
-          });
-        };
-    auto extracting = context_.compute(scan_cost(entry.body), job);
-    const Result<void> visited = co_await extracting;
-    CO_TRY(visited);
+    auto unpacking = unpack({uid, entry.header.base_offset, entry.header.body_crc}, entry.body,
+                            run.entries, wanted);
+    const auto batch = co_await unpacking;
+    CO_TRY(batch);
+    const std::vector<RecordView>& records = batch.value()->records;
     const bool has_times = entry.header.kind == EntryKind::kData;
-    for (const RecordView& record : extracted->records) {
+    for (const Offset offset : wanted) {
+      const auto place = std::ranges::lower_bound(records, offset, {}, &RecordView::offset);
+      if (place == records.end()) break;
+      const RecordView& record = *place;
+      if (record.offset != offset || !record.key || text_of(*record.key) != query.key) continue;
       found.is_full =
           !found.batch.empty() && found.batch.estimated_bytes_with(record) > kKeyResponseBytes;
       if (found.is_full) co_return record.offset;
@@ -235,7 +229,39 @@ Async<Offset> KeyLookups::read_records(const Query& query, std::span<const Offse
       found.item.records.push_back({record.offset, has_times ? entry.header.append_time_ms : 0});
     }
   }
-  co_return std::min(run.end, std::prev(end)->plus(1));
+  co_return std::min(run.end, wanted.back().plus(1));
+}
+
+Async<std::shared_ptr<const UnpackedBatch>> KeyLookups::unpack(BatchCache::Name name, ByteView body,
+                                                               const std::vector<Bytes>& owners,
+                                                               std::span<const Offset> offsets) {
+  constexpr int32_t kMaxCachedRecords = 16'384;
+  const BatchCache::Found cached = batches_.find(name);
+  if (cached.batch) co_return cached.batch;
+  CO_ASSIGN(const BatchHeader header, decode_batch_header(body));
+  const bool keeps_all = cached.is_repeated && header.record_count <= kMaxCachedRecords &&
+                         body.size() < BatchCache::kMaxBytes / 8;
+  const auto batch = std::make_shared<UnpackedBatch>();
+  if (keeps_all) {  // the entries may share a much larger buffer
+    batch->body = Bytes::copy(body);
+    body = batch->body;
+    batch->records.reserve(static_cast<size_t>(std::max(header.record_count, 0)));
+  }
+  const std::function<Result<void>()> job =
+      [batch, owners, body, keeps_all, wanted = std::vector(offsets.begin(), offsets.end()),
+       limit = std::max<size_t>(context_.config.max_unpacked_bytes, body.size())] {
+        return visit_records(body, limit, batch->scratch, [&](const RecordView& record) {
+          if (keeps_all || (record.offset >= wanted.front() &&
+                            std::ranges::binary_search(wanted, record.offset)))
+            batch->records.push_back(record);
+          return keeps_all || record.offset < wanted.back();
+        });
+      };
+  auto unpacking = context_.compute(scan_cost(body), job);
+  const Result<void> visited = co_await unpacking;
+  CO_TRY(visited);
+  if (keeps_all) batches_.keep(name, batch);
+  co_return std::shared_ptr<const UnpackedBatch>(batch);
 }
 
 }  // namespace strandlog::broker

@@ -4,6 +4,7 @@
 #include <list>
 
 #include "broker/common/responder.h"
+#include "broker/keys/batch_cache.h"
 #include "broker/keys/key_indexes.h"
 
 namespace strandlog::broker {
@@ -24,11 +25,6 @@ class KeyLookups {
     wire::ReadKeysAnswer::Item item;
     BatchBuilder batch = {};
     bool is_full = false;
-  };
-  /// The records point into `scratch`, or into the entry.
-  struct Extracted {
-    std::vector<uint8_t> scratch;
-    std::vector<RecordView> records;
   };
   /// Of one request.
   struct Progress {
@@ -52,11 +48,16 @@ class KeyLookups {
   /// which it has looked. kLost sets the item's `loss`.
   Async<Offset> read_records(const Query& query, std::span<const Offset> offsets, Time deadline,
                              Found& found);
+  /// It has at least the records at these offsets. `owners` keep `body` alive.
+  Async<std::shared_ptr<const UnpackedBatch>> unpack(BatchCache::Name name, ByteView body,
+                                                     const std::vector<Bytes>& owners,
+                                                     std::span<const Offset> offsets);
 
   KeyContext& context_;
   KeyIndexes& indexes_;
   uint64_t& lookups_total_;
   Slots reads_;
+  BatchCache batches_;
   Time counts_until_;
   uint64_t earlier_reads_ = 0;
   std::list<Serving> serving_;

@@ -39,12 +39,19 @@ def indexed_records(k: c.Cluster) -> int:
     return min(k.counters(broker).get("key_index_records_total", 0) for broker in (1, 2, 3))
 
 
+def is_idle(k: c.Cluster) -> bool:
+    with meter_of(k) as meter:
+        time.sleep(1)
+    return meter.used[1] < 0.05
+
+
 def on_strandlog(kind: str, in_flight: int, seconds: int, keys: int = LOOKUP_KEYS) -> Figures:
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", *INDEXED)
         if kind == "lookups":
             key_load(k, "fill", 0, keys)
             c.wait_for("the keys are indexed", lambda: indexed_records(k) >= keys, quietly=True)
+            c.wait_for("the runs are merged", lambda: is_idle(k), 10 * c.DEADLINE, quietly=True)
         figures = key_load(k, kind, in_flight, seconds, keys)
         largest = max(processes.resident_bytes(k.pid(broker)) for broker in (1, 2, 3))
         print(f"{kind}: the largest broker has {largest >> 20} MiB", file=sys.stderr)

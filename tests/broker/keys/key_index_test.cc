@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/keys/batch_cache.h"
 #include "broker/keys/key_scan.h"
 #include "store/state/memory_state_store.h"
 #include "tests/dice.h"
@@ -152,6 +153,22 @@ TEST(KeyIndex, RunsAndRewritesGrowWithTheLogarithmOfItsSize) {
     ASSERT_LE(runs.size(), 32U);
   }
   EXPECT_LE(rewritten, 6 * kScans * kScanBytes);
+}
+
+TEST(BatchCache, KeepsWhatIsRepeatedWithinItsLimit) {
+  BatchCache cache;
+  const auto batch =
+      std::make_shared<const UnpackedBatch>(UnpackedBatch{{}, std::vector<uint8_t>(100'000)});
+  for (uint64_t base = 0; base < 1000; ++base) {
+    const BatchCache::Name name{Uid{1}, Offset{base}, 7};
+    ASSERT_FALSE(cache.find(name).is_repeated);
+    ASSERT_TRUE(cache.find(name).is_repeated);
+    cache.keep(name, batch);
+    ASSERT_EQ(cache.find(name).batch, batch);
+    ASSERT_EQ(cache.find({Uid{1}, Offset{base}, 8}).batch, nullptr);
+    ASSERT_LE(cache.memory_bytes(), BatchCache::kMaxBytes);
+  }
+  EXPECT_EQ(cache.find({Uid{1}, Offset{0}, 7}).batch, nullptr);
 }
 
 TEST(KeyTail, FindsTheNewestFirstWhileItGrowsAndShrinksAtBothEnds) {
