@@ -187,6 +187,14 @@ class Keys : public testing::Test {
   void compact() {
     ASSERT_TRUE(client::compact_logs(story_.cluster.port(), {{"k", 0}}, 5000, 30'000).ok());
   }
+  void delete_without_a_trace(const std::string& key) {
+    put(key, std::nullopt);
+    for (int pass = 0; pass < 3; ++pass) {
+      put("b", "x");
+      compact();
+      story_.wait_ms(1000);
+    }
+  }
   bool health_says(const std::string& text) {
     return std::ranges::any_of(story_.cluster.health_reasons(),
                                [&](const std::string& one) { return one.find(text) != one.npos; });
@@ -324,12 +332,7 @@ TEST_F(Keys, AnIndexThatCompactionHasOvertakenStartsOver) {
   ASSERT_EQ(counter(behind, "key_index_records_total"), 1U);
   story_.cluster.broker(behind).begin_stop();
   story_.wait_ms(5000);
-  put("a", std::nullopt);
-  for (int pass = 0; pass < 3; ++pass) {
-    put("b", "x");
-    compact();
-    story_.wait_ms(1000);
-  }
+  delete_without_a_trace("a");
 
   story_.start(behind);
   lead_from(behind);
@@ -397,22 +400,29 @@ TEST_F(Keys, NoKeyIsServedWhileOneMayBeInAnotherPartition) {
   const auto own = static_cast<int32_t>(wire::KeyPlacement{.partitions = 2}.partition_of("a"));
   const client::Record misplaced{"k", 1 - own, "a", "new"};
   put("a", "old");
-  put(misplaced);
-  const size_t serving = leader(static_cast<size_t>(own));
-  const size_t checking = leader(static_cast<size_t>(1 - own));
-  ASSERT_NE(serving, checking);
+  const ClientProcess& open = start([&](client::Client& client) {  // it delays the check
+    auto producer = client.producer({.transactional_id = "open"}).value();
+    EXPECT_TRUE(producer.init_transactions().ok() && producer.begin_transaction().ok() &&
+                producer.send_sync({"k", 1 - own, {}, "x"}).ok());
+    std::next(processes_.begin())->runtime->pause(10'000);
+    EXPECT_TRUE(producer.abort_transaction().ok());
+  });
+  story_.wait_ms(3000);
+  EXPECT_EQ(put(misplaced), "1");
 
   set({{"key.index", "true"}});
 
-  for (int i = 0; i < 100; ++i)
-    ASSERT_EQ(ask(serving, "a", static_cast<uint32_t>(own)), "error") << "I72";
+  story_.wait_ms(1000);
+  EXPECT_EQ(ask(leader(static_cast<size_t>(own)), "a", static_cast<uint32_t>(own)), "error")
+      << "I72";
+  story_.expect_soon([&] { return open.has_ended; }, "no abort");
   EXPECT_EQ(get("a"), "invalid-argument") << "I72";
   EXPECT_EQ(put("a", "x", 0), "invalid-argument") << "I72";
   EXPECT_EQ(put(misplaced), "corrupt-batch") << "I72";
   EXPECT_TRUE(health_says("replay the topic"));
   EXPECT_FALSE(story_.cluster.admin().alter_topic({.name = "k", .partitions = 3}).ok()) << "I72";
 
-  ASSERT_TRUE(client::trim_logs(story_.cluster.port(), {{{"k", 1 - own}, 1}}, false, 30'000).ok());
+  ASSERT_TRUE(client::trim_logs(story_.cluster.port(), {{{"k", 1 - own}, 2}}, false, 30'000).ok());
   story_.wait_ms(3000);
   EXPECT_EQ(get("a"), "0=old");
 }
@@ -532,6 +542,35 @@ TEST_F(Keys, ATransactionWithTooManyKeysFailsInsteadOfWaitingForItself) {
 
   EXPECT_EQ(result, "invalid-argument");
   EXPECT_EQ(get("a"), "absent");
+}
+
+TEST_F(Keys, TheRetryOfAStoredAppendIsNotRefused) {
+  create();
+
+  const std::string result = run([this](client::Client& client) {
+    auto producer = client.producer({.request_timeout = client::milliseconds(100)}).value();
+    EXPECT_TRUE(producer.send_sync({"k", {}, "warm", "up"}).ok());
+    for (const auto& broker : story_.cluster.brokers()) broker->stall_disk(400);
+    const std::string ack = text_of_ack(producer.send_if_sync(kNoRecord, {{"k", {}, "a", "1"}}));
+    EXPECT_GT(producer.totals().requests, 2U);
+    return ack;
+  });
+
+  EXPECT_EQ(result, "1") << "I72";
+}
+
+TEST_F(Keys, AnIndexThatACrashHasLeftOvertakenStartsOver) {
+  create({{"cleanup.policy", "compact"}, {"delete.retention.ms", "0"}});
+  put("a", "1");
+  const size_t crashed = 1 + leader() % 3;
+  story_.wait_ms(8000);  // the state store is flushed now, and not again for 15 s
+  delete_without_a_trace("a");
+
+  story_.kill(crashed);
+  story_.start(crashed);
+  lead_from(crashed);
+
+  EXPECT_EQ(put("a", "2", 0), "last is -1") << "I72";
 }
 
 }  // namespace
