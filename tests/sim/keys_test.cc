@@ -47,7 +47,14 @@ void race_through_faults(Story& story, const KeyWorkload::Options& options) {
 }
 
 client::PartitionDescription first_partition(Story& story) {
-  return story.cluster.admin().describe_topic(KeyWorkload::kTopic).value().partitions.at(0);
+  client::PartitionDescription first;
+  story.expect_soon(
+      [&] {
+        first = story.cluster.admin().describe_topic(KeyWorkload::kTopic).value().partitions.at(0);
+        return first.leader && first.high_watermark > 0;
+      },
+      "no leader");
+  return first;
 }
 
 TEST(KeyRaces, WithCompaction) {
@@ -326,10 +333,11 @@ TEST_F(Keys, AnOpenTransactionHoldsOnlyItsOwnKeysAtANewLeader) {
 
 TEST_F(Keys, AnIndexThatCompactionHasOvertakenStartsOver) {
   create({{"cleanup.policy", "compact"}, {"delete.retention.ms", "0"}});
+  put("first", "keeps the log start");
   put("a", "1");
   const size_t behind = 1 + leader() % 3;
   story_.wait_ms(6000);
-  ASSERT_EQ(counter(behind, "key_index_records_total"), 1U);
+  ASSERT_EQ(counter(behind, "key_index_records_total"), 2U);
   story_.cluster.broker(behind).begin_stop();
   story_.wait_ms(5000);
   delete_without_a_trace("a");
@@ -337,7 +345,7 @@ TEST_F(Keys, AnIndexThatCompactionHasOvertakenStartsOver) {
   story_.start(behind);
   lead_from(behind);
 
-  EXPECT_EQ(put("a", "2", 0), "last is -1") << "I72";
+  EXPECT_EQ(put("a", "2", 1), "last is -1") << "I72";
 }
 
 TEST_F(Keys, AnIdOutlastsRetentionAndCompactionUntilItsWindowEnds) {
@@ -559,18 +567,23 @@ TEST_F(Keys, TheRetryOfAStoredAppendIsNotRefused) {
   EXPECT_EQ(result, "1") << "I72";
 }
 
+// A crash takes back a random number of the state store's writes.
 TEST_F(Keys, AnIndexThatACrashHasLeftOvertakenStartsOver) {
   create({{"cleanup.policy", "compact"}, {"delete.retention.ms", "0"}});
-  put("a", "1");
-  const size_t crashed = 1 + leader() % 3;
-  story_.wait_ms(8000);  // the state store is flushed now, and not again for 15 s
-  delete_without_a_trace("a");
+  put("first", "keeps the log start");
+  for (int round = 0; round < 12; ++round) {
+    const std::string key = std::to_string(round);
+    const int64_t offset = std::stoll(put(key, "1"));
+    const size_t crashed = 1 + leader() % 3;
+    story_.wait_ms(6000);
+    delete_without_a_trace(key);
 
-  story_.kill(crashed);
-  story_.start(crashed);
-  lead_from(crashed);
+    story_.kill(crashed);
+    story_.start(crashed);
+    lead_from(crashed);
 
-  EXPECT_EQ(put("a", "2", 0), "last is -1") << "I72";
+    ASSERT_EQ(put(key, "2", offset), "last is -1") << "I72";
+  }
 }
 
 }  // namespace
