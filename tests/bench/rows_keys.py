@@ -90,7 +90,8 @@ def key_rows(seconds: int) -> Iterator[Row]:
     if not shutil.which("nats-server") or not peer_systems.kafka_jars():
         print("NATS is not installed: skipped", file=sys.stderr)
         return
-    for kind, feature in (("conditions", "conditional appends"), ("ids", "message IDs"), ("lookups", "lookups")):
+    features = {"conditions": "conditional appends", "ids": "message IDs", "lookups": "lookups"}
+    for kind, feature in features.items():
         for in_flight in (1, 256):
             ours, theirs = (partial(run, kind, in_flight, seconds) for run in (on_strandlog, on_nats))
             yield Row(feature, "C++", f"{in_flight} in flight", "calls", ours, "NATS", theirs)

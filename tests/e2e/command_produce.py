@@ -9,7 +9,7 @@ from command_line import holds, produce, records, run, same, topic, values
 pytestmark = pytest.mark.usefixtures("command_cluster")
 
 KEYS = ("records", "acked", "failed", "possible_duplicates", "bytes", "seconds", "records_per_s",
-        "p50_us", "p99_us")
+        "p50_us", "p99_us", "duplicates")
 
 
 def test_summary_has_every_figure():

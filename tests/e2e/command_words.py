@@ -49,7 +49,7 @@ def test_described_as_documented():
     same(list(one), ["topic", "settings", "partitions", "effective_settings"])
     p = one["partitions"][1]
     same(list(p), ["partition", "leader", "term", "replicas", "start", "high_watermark", "end",
-                   "bytes", "remote_bytes", "local_start"])
+                   "bytes", "remote_bytes", "local_start", "indexed_to"])
     same((p["partition"], p["start"], p["high_watermark"], p["end"]), (1, 0, 2, 2))
     same(sorted(r["broker"] for r in p["replicas"]), [1, 2, 3])
     same(sorted(p["replicas"][0]), ["broker", "match", "state", "uid"])

@@ -119,7 +119,7 @@ def check_library(path):
     same(re.findall(r"SONAME.*\[(.*)\]", run("readelf", "-d", path)),
          [os.path.basename(path).rpartition(".")[0]])
     shown = [line.split(" ", 2)[2] for line in run("nm", "-DC", "--defined-only", path).splitlines()]
-    classes = "Client|Producer|(Queue)?Consumer|Admin|Replay"
+    classes = "Client|Producer|(Queue)?Consumer|Admin|Replay|KeyReader"
     public = rf"strandlog::client::(({classes})::[^:(]+|code_name|murmur2|set)[\[(]"
     ours = [name for name in shown if "strandlog::" in name or "std::" not in name]
     same([name for name in ours if not re.match(public, name)], [])

@@ -128,7 +128,8 @@ def test_readers_of_one_key_skip_the_others_and_a_restart_keeps_the_index():
         k.dev("start", 1)
 
         for command in ("cat", "replay"):
-            same(sorted(k.on_cluster(command, "t", "--key", "42").stdout.split()), [b"integer", b"last", b"text"])
+            values = k.on_cluster(command, "t", "--key", "42").stdout.split()
+            same(sorted(values), [b"integer", b"last", b"text"])
         same(k.on_cluster("cat", "t", "--latest", "--key", "key-7", "-f", "%k").stdout.strip(), b"key-7")
         found = web.post(k, 1, "topics/t/search", {"key": "42", "exact": True})
         same((len(found["records"]), found["cursor"]), (3, None))

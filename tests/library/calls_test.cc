@@ -279,7 +279,8 @@ void expect_complete(const std::vector<Calls>& lists) {
     ASSERT_TRUE(file.good()) << header;
     while (std::getline(file, line) && line != " private:") {
       const size_t end = line.find('(');
-      if (end >= line.find("//") || line.starts_with("   ")) continue;
+      if (end >= line.find("//") || line.starts_with("   ") || line.starts_with("  using "))
+        continue;
       const size_t begin = line.rfind(' ', end) + 1;
       const std::string name = line.substr(begin, end + 1 - begin);
       const bool is_method = std::islower(name[0]) != 0 && name != "operator=(";

@@ -106,7 +106,7 @@ class Cases {
     return {{{{{where}}}, {topic(kDescribe)}}};
   }
   List<wire::ReadKeysRequest> of(Type<wire::ReadKeysRequest>) const {
-    return {{{{{where}}}, {topic(kRead)}}};
+    return {reaching(wire::ReadKeysRequest{{{where}}}, topic(kRead), Code::kUnsupported)};
   }
   List<wire::ReportKeyChecks> of(Type<wire::ReportKeyChecks>) const {
     return {reaching(wire::ReportKeyChecks{{{where, {}}}}, cluster(kAll), Code::kDenied)};
