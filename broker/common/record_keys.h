@@ -17,7 +17,7 @@ struct KeyName {
   uint32_t hash = 0;
   bool is_id = false;
   std::string_view bytes;
-  auto operator<=>(const KeyName&) const = default;
+  auto operator<=>(const KeyName&) const = default;  // NOLINT(modernize-use-nullptr)
 
   static KeyName of(std::string_view bytes, bool is_id = false) {
     return {static_cast<uint32_t>(wire::key_hash(bytes.data(), bytes.size())), is_id, bytes};

@@ -28,7 +28,7 @@ class BatchCache {
     Uid replica;
     Offset base;
     uint32_t crc = 0;
-    auto operator<=>(const Name&) const = default;
+    auto operator<=>(const Name&) const = default;  // NOLINT(modernize-use-nullptr)
   };
   struct Found {
     std::shared_ptr<const UnpackedBatch> batch;

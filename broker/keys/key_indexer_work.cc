@@ -263,16 +263,16 @@ Async<> KeyIndexer::fill_tail() {
 }
 
 Async<> KeyIndexer::merge(size_t first, size_t end) {
-  const std::span<const KeyRun> chosen = std::span(index_->head().runs).subspan(first, end - first);
-  const KeyRun oldest = chosen.front(), newest = chosen.back();
+  const std::span<const KeyRun> runs = std::span(index_->head().runs).subspan(first, end - first);
+  const std::vector<KeyRun> chosen(runs.begin(), runs.end());  // the head changes during a wait
+  const KeyRun &oldest = chosen.front(), &newest = chosen.back();
   Offset misplaced_end;
   uint64_t bytes = 0;
   for (const KeyRun& run : chosen) {
     if (run.misplaced_end > run.begin) misplaced_end = run.misplaced_end;
     bytes += run.bytes;
   }
-  const auto merging =
-      std::make_shared<RunMerge>(index_->rows(), std::vector(chosen.begin(), chosen.end()));
+  const auto merging = std::make_shared<RunMerge>(index_->rows(), chosen);
   Slots::Ticket ticket(context_.merges);
   co_await ticket.granted;
   KeyIndex::Draft draft(*index_);

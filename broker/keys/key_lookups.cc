@@ -91,7 +91,8 @@ Task<PendingResponse> KeyLookups::serve(wire::ReadKeysRequest request, Time dead
     }
     answer.items.push_back(std::move(found.item));
   }
-  co_return PendingResponse{{}, std::move(answer), std::move(frames)};
+  PendingResponse response{{}, std::move(answer), std::move(frames)};
+  co_return response;
 }
 
 Task<KeyLookups::Found> KeyLookups::look_up(const Query& query, Progress& progress) {

@@ -14,6 +14,8 @@ import web
 from cluster import same
 from queue_steps import work
 
+pytestmark = pytest.mark.sanitizers
+
 INDEXED = ("--config=key.index=true", "--config=retention.ms=-1")
 
 

@@ -559,7 +559,7 @@ TEST_F(Keys, TheRetryOfAStoredAppendIsNotRefused) {
     auto producer = client.producer({.request_timeout = client::milliseconds(100)}).value();
     EXPECT_TRUE(producer.send_sync({"k", {}, "warm", "up"}).ok());
     for (const auto& broker : story_.cluster.brokers()) broker->stall_disk(400);
-    const std::string ack = text_of_ack(producer.send_if_sync(kNoRecord, {{"k", {}, "a", "1"}}));
+    std::string ack = text_of_ack(producer.send_if_sync(kNoRecord, {{"k", {}, "a", "1"}}));
     EXPECT_GT(producer.totals().requests, 2U);
     return ack;
   });
