@@ -567,23 +567,25 @@ TEST_F(Keys, TheRetryOfAStoredAppendIsNotRefused) {
   EXPECT_EQ(result, "1") << "I72";
 }
 
-// A crash takes back a random number of the state store's writes.
 TEST_F(Keys, AnIndexThatACrashHasLeftOvertakenStartsOver) {
   create({{"cleanup.policy", "compact"}, {"delete.retention.ms", "0"}});
   put("first", "keeps the log start");
-  for (int round = 0; round < 12; ++round) {
-    const std::string key = std::to_string(round);
-    const int64_t offset = std::stoll(put(key, "1"));
-    const size_t crashed = 1 + leader() % 3;
-    story_.wait_ms(6000);
-    delete_without_a_trace(key);
+  EXPECT_EQ(put("a", "1"), "1");
+  const size_t crashed = 1 + leader() % 3;
+  SimBroker& broker = story_.cluster.broker(crashed);
+  story_.wait_ms(6000);
+  const store::MemoryStateStore flushed = broker.state();
+  delete_without_a_trace("a");
 
-    story_.kill(crashed);
-    story_.start(crashed);
-    lead_from(crashed);
+  broker.begin_stop();  // for a checkpoint
+  story_.wait_ms(5000);
+  SimBroker::Directory directory = broker.backup();
+  directory.state = flushed;
+  broker.restore(std::move(directory));
+  story_.start(crashed);
+  lead_from(crashed);
 
-    ASSERT_EQ(put(key, "2", offset), "last is -1") << "I72";
-  }
+  EXPECT_EQ(put("a", "2", 1), "last is -1") << "I72";
 }
 
 }  // namespace
