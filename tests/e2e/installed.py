@@ -147,7 +147,7 @@ def pays_an_order_once(k, i):
     same(sorted(one.wait(c.DEADLINE) for one in payments), [0, 1, 1, 1])
     for _ in range(2):
         i.example("17_outbox")
-        k.on_cluster("group", "delete", "replay.outbox", "--yes")
+        k.on_cluster("group", "delete", "replay.outbox")
     same(k.on_cluster("cat", "orders").stdout, b"placed\npaid\n")
     same(k.on_cluster("cat", "receipts").stdout, b"thank you\n")
 
