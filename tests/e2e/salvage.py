@@ -133,6 +133,10 @@ def test_a_single_broker_without_its_journal_keeps_what_its_segments_have():
         k.wait_healthy()
         k.on_cluster("topic", "create", "t", "-p", "1")
         for record in records:
+            if record is records[-1]:  # a checkpoint writes a long tail to its segment, but no short one
+                k.stop()
+                k.start(1, *settings)
+                k.wait_healthy()
             k.produce("t", record + b"\n", "-z", "none")
         k.stop()
         for path in pathlib.Path(k.data(1), "journal").iterdir():
