@@ -14,8 +14,6 @@ import web
 from cluster import same
 from queue_steps import work
 
-pytestmark = pytest.mark.sanitizers
-
 INDEXED = ("--config=key.index=true", "--config=retention.ms=-1")
 
 
@@ -82,6 +80,7 @@ def test_a_topic_that_cannot_keep_the_promise_names_its_config():
         c.wait_for("the index is gone", lambda: k.counters(1)["key_index_bytes"] == 0)
 
 
+@pytest.mark.sanitizers
 def test_kafka_producers_feed_the_index_if_they_place_their_keys():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t", "-p", "5", *INDEXED)
@@ -118,6 +117,7 @@ def test_misplaced_keys_have_two_ways_out():
         c.await_health(k)
 
 
+@pytest.mark.sanitizers
 def test_readers_of_one_key_skip_the_others_and_a_restart_keeps_the_index():
     with c.Cluster(1) as k:
         k.on_cluster("topic", "create", "t", "-p", "2", "--config=retention.ms=-1")
@@ -185,7 +185,9 @@ def test_a_lookup_needs_the_right_to_read():
         same((summary["last_offset"], "secret" in errors), (0, False))
 
 
-@pytest.mark.parametrize("times", [40, pytest.param(1000, marks=pytest.mark.long)])
+@pytest.mark.parametrize(
+    "times", [pytest.param(40, marks=pytest.mark.sanitizers), pytest.param(1000, marks=pytest.mark.long)]
+)
 def test_sixteen_processes_count_through_kills_and_a_wiped_disk(times):
     with c.Cluster() as k:
         k.on_cluster("topic", "create", "t", *INDEXED)
