@@ -175,6 +175,7 @@ Result<void> check_kind_is_known(const EntryHeader& header) {
     case EntryKind::kMarker:
     case EntryKind::kQueueSnapshot:
     case EntryKind::kQueueChanges:
+    case EntryKind::kQueuePages:
       return {};
   }
   if ((header.flags & EntryHeader::kSkippable) != 0) return {};

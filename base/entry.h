@@ -26,10 +26,12 @@ enum class EntryKind : uint8_t {
   kMarker = 9,          ///< body: one control batch; ends a transaction, or takes a gap's offsets
   kQueueSnapshot = 10,  ///< body: the delivery state of all queues; takes no offsets
   kQueueChanges = 11,   ///< body: changes of that state; takes no offsets
+  kQueuePages = 12,     ///< body: pages of jobs, which a later state names; takes no offsets
 };
 
 constexpr bool is_queue_state(EntryKind kind) {
-  return kind == EntryKind::kQueueSnapshot || kind == EntryKind::kQueueChanges;
+  return kind == EntryKind::kQueueSnapshot || kind == EntryKind::kQueueChanges ||
+         kind == EntryKind::kQueuePages;
 }
 /// A replica can be rebuilt although every copy of such an entry's body is corrupt.
 constexpr bool may_lose_body(EntryKind kind) {

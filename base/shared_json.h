@@ -2,10 +2,15 @@
 // fields to `object`, from a struct of the client library or of wire/, which name them alike.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 
 namespace strandlog {
+
+/// What a job was when it was to be cancelled or made due, in the order of client::FoundJob::State.
+inline constexpr std::array kFoundJobStates = {"waiting", "may_have_started", "running",
+                                               "finished"};
 
 template <class Json>
 void add_link_identity(Json& object, const auto& link) {

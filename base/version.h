@@ -31,6 +31,8 @@ constexpr uint32_t kLevelTypedLinks = 24;
 constexpr uint32_t kLevelLeaderChecks = 24;
 /// A topic can have an index of keys.
 constexpr uint32_t kLevelKeyIndex = 24;
+/// A queue stores its jobs in pages, and can cancel them, replace them and give them priorities.
+constexpr uint32_t kLevelPagedJobs = 24;
 constexpr uint32_t kSupportedFeatureLevel = 24;
 
 /// Ends each refusal of a cluster, peer or cap below kFloorFeatureLevel.

@@ -284,26 +284,37 @@ strandlog_library(broker
     partition/deletion_times.cc
     partition/time_lookups.cc
     queue/committed_states.cc
-    queue/dead_jobs.cc
     queue/dead_letters.cc
+    queue/delivery_parts.cc
+    queue/delivery_range.cc
     queue/delivery_state.cc
     queue/delivery_window.cc
     queue/delivery_window_admin.cc
+    queue/delivery_window_pages.cc
     queue/delivery_window_reads.cc
-    queue/delivery_window_schedule.cc
     queue/due_reads.cc
     queue/growth_watch.cc
     queue/job_index.cc
     queue/job_index_rows.cc
     queue/job_indexes.cc
+    queue/job_locks.cc
     queue/job_page.cc
+    queue/job_slots.cc
+    queue/key_order.cc
     queue/not_before.cc
+    queue/page_cache.cc
+    queue/page_entries.cc
+    queue/paged_jobs.cc
+    queue/paged_jobs_search.cc
+    queue/paged_jobs_storing.cc
+    queue/parked_jobs.cc
     queue/parked_spans.cc
     queue/queue_fetches.cc
     queue/queue_log.cc
     queue/queue_members.cc
     queue/queue_offsets.cc
     queue/queue_partition.cc
+    queue/queue_partition_storing.cc
     queue/queue_reader.cc
     queue/queue_update.cc
     queue/queues.cc
@@ -311,7 +322,8 @@ strandlog_library(broker
     queue/record_chunk.cc
     queue/record_read.cc
     queue/schedule.cc
-    queue/unloaded_jobs.cc
+    queue/replacements.cc
+    queue/state_loader.cc
     repair/cut_logs.cc
     repair/gap_filler.cc
     repair/journal_repair.cc
@@ -375,7 +387,7 @@ strandlog_library(broker
   DEPS strandlog_raft strandlog_store strandlog_archive strandlog_wire strandlog_kafka_codec strandlog_security
     strandlog_base
   PRIVATE_DEPS strandlog_re2)
-strandlog_batch_by_folder(strandlog_broker kafka link state "backup tiering" "coordinator queue"
+strandlog_batch_by_folder(strandlog_broker kafka link state "backup tiering" coordinator queue
   "balance catalog cluster controller security" "compaction log partition repair replication space view")
 
 add_subdirectory(http)

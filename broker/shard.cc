@@ -351,6 +351,10 @@ BrokerStage Shard::stage() const { return listeners_->admin.stage(); }
 
 bool Shard::is_full() const { return cluster_->machine.is_full(); }
 
+std::optional<std::string> Shard::check_queues() {
+  return partitions_->queues->find_broken_invariant();
+}
+
 bool Shard::is_unverified_copy() const {
   return cluster_->copy_guard.held() > 0 || !broker_state_.outcast.empty();
 }

@@ -63,6 +63,8 @@ class Shard {
   ClusterId cluster() const;
   /// The disk took no records a moment ago.
   bool is_full() const;
+  /// For the simulator; see Queues::find_broken_invariant().
+  std::optional<std::string> check_queues();
   /// Whether what this broker once had, and lost or set aside, is with others as far as anybody can
   /// tell: its catalog is up to date, each partition has a leader that a majority heard a moment
   /// ago, none lacks a record, and nothing was ever given up (ADR 18).

@@ -120,6 +120,26 @@ Result<QueueDescription> Admin::rewind_queue(const QueueRewind& rewind) {
   if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).rewind_queue(rewind);
 }
+Result<FoundJob> Admin::cancel_job(const std::string& queue, const JobPosition& job) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .change_job(queue, wire::QueueOffsetsRequest::Action::kCancel, job);
+}
+Result<FoundJob> Admin::cancel_job(const std::string& queue, const JobKey& job) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .change_job(queue, wire::QueueOffsetsRequest::Action::kCancel, job);
+}
+Result<FoundJob> Admin::make_job_due(const std::string& queue, const JobPosition& job) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .change_job(queue, wire::QueueOffsetsRequest::Action::kMakeDue, job);
+}
+Result<FoundJob> Admin::make_job_due(const std::string& queue, const JobKey& job) {
+  if (const auto refusal = refuse_change(*impl_)) return *refusal;
+  return AdminCore(impl_->runtime, timeouts(impl_->config))
+      .change_job(queue, wire::QueueOffsetsRequest::Action::kMakeDue, job);
+}
 Result<uint64_t> Admin::purge_queue(const std::string& name) {
   if (const auto refusal = refuse_change(*impl_)) return *refusal;
   return AdminCore(impl_->runtime, timeouts(impl_->config)).purge_queue(name, false);

@@ -366,6 +366,9 @@ void QueueConsumer::release(const Job& job) { impl_->acknowledge(job, AckKind::k
 void QueueConsumer::release_after(const Job& job, milliseconds delay) {
   impl_->acknowledge(job, AckKind::kRelease, std::max<int64_t>(delay.count(), 0));
 }
+void QueueConsumer::postpone(const Job& job, milliseconds delay) {
+  impl_->acknowledge(job, AckKind::kPostpone, std::max<int64_t>(delay.count(), 0));
+}
 void QueueConsumer::reject(const Job& job) { impl_->acknowledge(job, AckKind::kReject); }
 void QueueConsumer::renew(const Job& job) { impl_->acknowledge(job, AckKind::kRenew); }
 std::vector<FailedAcknowledgement> QueueConsumer::commit() { return impl_->commit(); }

@@ -9,7 +9,8 @@
 namespace strandlog::store {
 
 /// Lists the entries from the second-newest snapshot on. A leader appends a snapshot only after the
-/// previous one is committed, so a truncation leaves one of the two. It needs only headers.
+/// previous one is committed, so a truncation leaves one of the two. It needs only headers. Entries
+/// with pages are not listed, because the others name them.
 struct QueueEntries {
   struct Entry {
     Index index;
@@ -26,7 +27,7 @@ struct QueueEntries {
     return found == list.rend() ? Entry{} : *found;
   }
   void add(const EntryHeader& header) {
-    if (!is_queue_state(header.kind)) return;
+    if (!is_queue_state(header.kind) || header.kind == EntryKind::kQueuePages) return;
     const bool is_snapshot = header.kind == EntryKind::kQueueSnapshot;
     if (is_snapshot && newest_snapshot().is_snapshot) trim(newest_snapshot().index.previous());
     list.push_back({header.index, header.body_bytes, is_snapshot});

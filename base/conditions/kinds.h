@@ -100,7 +100,7 @@ inline constexpr ConditionKind kConditionKinds[] = {
     {"queue-holds-retention", "runbooks/queues.md#a-queue-has-a-problem",
      "Unfinished jobs keep records for more than twice their retention", 300'000},
     {"queue-index-failing", "runbooks/queues.md#a-queue-has-a-problem",
-     "The index of a queue's scheduled jobs cannot be read or written", 10'000},
+     "The state store cannot keep a queue's index or its cached pages", 10'000},
     {"queue-jobs-dropped", "runbooks/queues.md#a-queue-has-a-problem",
      "Unfinished jobs were deleted in the last 5 minutes", 300'000},
     {"queue-jobs-dying", "runbooks/queues.md#a-queue-has-a-problem",

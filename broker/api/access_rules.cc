@@ -140,10 +140,12 @@ class AccessRules {
   }
   Result<void> check(wire::QueueOffsetsRequest& request) {
     using Action = wire::QueueOffsetsRequest::Action;
-    const bool purges = request.action == Action::kPurge || request.action == Action::kPurgeDead;
-    // Who may write to the topic could also produce the dead jobs again.
-    const bool redrives =
-        request.action == Action::kRevive || request.action == Action::kForgetExpired;
+    const bool purges = request.action == Action::kPurge || request.action == Action::kPurgeDead ||
+                        request.action == Action::kCancel;
+    // Who may write to the topic could also produce these jobs again.
+    const bool redrives = request.action == Action::kRevive ||
+                          request.action == Action::kForgetExpired ||
+                          request.action == Action::kMakeDue;
     const Operation operation = request.resets ? Operation::kRead : Operation::kDescribe;
     TRY(on_group(purges ? Operation::kDelete : operation, request.queue));
     // Forgetting these jobs makes a redrive pass their letters, as moving its position does.

@@ -187,8 +187,14 @@ struct ChangeTexts {
     return {text};
   }
   Texts operator()(const wire::QueueOffsetsRequest& request) const {
-    constexpr std::array kVerbs = {
-        "", "", "redrive", "forget the expired dead jobs of", "purge the dead jobs of", "purge"};
+    constexpr std::array kVerbs = {"",
+                                   "",
+                                   "redrive",
+                                   "forget the expired dead jobs of",
+                                   "purge the dead jobs of",
+                                   "purge",
+                                   "cancel a job of",
+                                   "make due a job of"};
     const std::string verb =
         request.resets ? "reset" : kVerbs.at(static_cast<size_t>(request.action));
     if (verb.empty()) return {};

@@ -42,7 +42,7 @@ PartitionServices::PartitionServices(const ShardContext& context, SpaceAccount& 
                 context.locator, context.reporter, worker),
       eraser(context.turn, context.store, context.replicas, context.catalog,
              context.reporter.conditions()),
-      queues(Queues::create(context, log, remote.sizes, pool)) {}
+      queues(Queues::create(context, log, remote.sizes, keys, pool)) {}
 
 void PartitionServices::on_read(const store::ReadDone& event) {
   log.on_read(event);

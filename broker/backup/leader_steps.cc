@@ -227,6 +227,7 @@ Result<void> LeaderSteps::take_positions(wire::BackupStepRequest& request) {
       if (entry.is_snapshot || point.queues_from == Index{}) point.queues_from = entry.index;
       point.queues_to = entry.index;
     }
+    point.start = replica.stored->start.index;  // until take_ends() compares it
     context_.hold_log(replica, kMaxHoldMs);
     return {};
   };
@@ -264,7 +265,10 @@ Async<> LeaderSteps::take_ends(Items& items) {
     const auto term = context_.store.term_at(replica.spec.uid, replica.commit);
     if (!term || !replica.group->committed_in_term())
       return Error{Code::kNoLeader, "its leader is new"};
-    if (point.queues_to != Index{} && point.queues_from <= log.start.index)
+    // A trim spares only the pages of the newest snapshot.
+    const bool may_lack_pages = point.start != log.start.index &&
+                                log.queue_entries.newest_snapshot().index != point.queues_from;
+    if (point.queues_to != Index{} && (point.queues_from <= log.start.index || may_lack_pages))
       return Error{Code::kExpired, "its log was trimmed meanwhile"};
     point.start = log.start.index;
     point.start_offset = log.start.offset;

@@ -5,7 +5,7 @@
 #include "base/mutant.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/task_group.h"
-#include "broker/queue/delivery_state.h"
+#include "broker/queue/page_entries.h"
 
 namespace strandlog::broker {
 namespace {
@@ -213,28 +213,63 @@ Async<> LogReplay::abort_transactions() {
   co_return {};
 }
 
+Async<> LogReplay::load_queues(StateLoader& loader) {
+  std::vector<std::pair<EntryKind, Bytes>> entries;
+  AWAIT_TRY(scan(point_.queues_from, point_.queues_to, [&](const EntryView& entry, bool) {
+    const EntryKind kind = entry.header.kind;
+    if (is_queue_state(kind) && kind != EntryKind::kQueuePages)
+      entries.emplace_back(kind, Bytes::copy(entry.body));
+    return Result<void>();
+  }));
+  for (const auto& [kind, body] : entries) {
+    CO_TRY(loader.apply(kind, body));
+    const std::vector<Index> missing = loader.missing_entries();
+    const Choose has_pages = [&](const store::LogObject& object) {
+      return std::ranges::upper_bound(missing, object.previous.index) !=
+             std::ranges::upper_bound(missing, object.last.index);
+    };
+    AWAIT_TRY(scan(has_pages, [&](const EntryView& entry, bool is_lost) {
+      if (!is_lost) loader.add_pages(entry.header.index, entry.body);
+      return Result<void>();
+    }));
+    for (const Index lost : missing) loader.add_pages(lost, {});
+  }
+  co_return {};
+}
+
+// The snapshot's last entry comes last, so an interrupted attempt leaves no state.
 Async<> LogReplay::restore_queues() {
   if (point_.queues_to == Index{} || !log_.queue_entries.list.empty()) co_return {};
-  std::map<std::string, DeliveryState> states;
-  AWAIT_TRY(
-      scan(point_.queues_from, point_.queues_to, [&](const EntryView& entry, bool) -> Result<void> {
-        if (!is_queue_state(entry.header.kind)) return {};
-        ASSIGN(const auto updates, decode_queue_updates(entry.body));
-        for (const QueueUpdate& update : updates) {
-          if (std::ranges::count(point_.subscriptions, update.id) > 0)
-            states[update.queue].apply(update);
-        }
-        return {};
-      }));
-  std::vector<QueueUpdate> snapshot;
-  for (auto& [queue, state] : states) {
-    const auto subscription = find_subscription(context_.catalog, queue, replica_.spec.topic);
-    if (!subscription) continue;
-    state.release_locks();
-    state.origin = {};  // a restore drops links
-    snapshot.push_back(state.whole(queue, subscription->id));
+  const QueueSizes& sizes = context_.config.queues;
+  StateLoader loader(nullptr, sizes.page_rows);
+  AWAIT_TRY(load_queues(loader));
+  std::map<std::string, StateLoader::Loaded> queues = loader.take();
+  std::erase_if(queues, [this](const auto& one) {
+    return std::ranges::count(point_.subscriptions, one.second.id) == 0 ||
+           !find_subscription(context_.catalog, one.first, replica_.spec.topic);
+  });
+  if (queues.empty()) co_return {};
+  PageEntries::States states;
+  for (auto& [name, queue] : queues) {
+    queue.id = find_subscription(context_.catalog, name, replica_.spec.topic)->id;
+    queue.state.origin = {};  // a restore drops links
+    if (context_.catalog.feature_level() < kLevelPagedJobs) CO_TRY(queue.state.end_paging());
+    for (size_t part = 0; part < kPagedParts; ++part)
+      queue.state.paged(part).forget_entries([](Index) { return true; });
+    states.push_back(&queue.state);
   }
-  if (snapshot.empty()) co_return {};
+  PageEntries pages(sizes);
+  const PageEntries::Append append_pages = [this](ByteView body) -> Result<Index> {
+    ASSIGN(const EntryHeader header, append(EntryKind::kQueuePages, 0, body));
+    return header.index;
+  };
+  for (bool is_done = false; !is_done;) {
+    AWAIT_TRY(await_room(2 * sizes.entry_bytes));
+    CO_ASSIGN(is_done, pages.write(states, sizes.entry_bytes, append_pages));
+  }
+  std::vector<QueueUpdate> snapshot;
+  for (const auto& [name, queue] : queues)
+    release_locks(snapshot.emplace_back(queue.state.whole(name, queue.id)));
   const std::vector<uint8_t> body = encode_queue_updates(snapshot);
   AWAIT_TRY(await_room(body.size()));
   CO_TRY(append(EntryKind::kQueueSnapshot, 0, body));

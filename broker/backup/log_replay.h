@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/backup/backup_context.h"
+#include "broker/queue/state_loader.h"
 
 namespace strandlog::broker {
 
@@ -43,6 +44,7 @@ class LogReplay {
   Async<> restore_records();
   Result<void> append_batch(const EntryView& entry);
   Async<> abort_transactions();
+  Async<> load_queues(StateLoader& loader);
   Async<> restore_queues();
 
   BackupContext& context_;

@@ -100,6 +100,15 @@ Result<void> check_key_configs(const Catalog& catalog, const std::string& topic,
   return {};
 }
 
+Result<void> check_may_drop_index(const Catalog& catalog, const CatalogTopic& topic) {
+  for (const std::string& queue : queues_of_topic(catalog, topic.id)) {
+    if (queue_rule_of(catalog, queue).replaces_by_key)
+      return Error{Code::kConflict, "queue \"" + queue + "\" needs key.index=true: first remove " +
+                                        wire::kQueueReplacesByKey + " from it"};
+  }
+  return {};
+}
+
 Result<void> check_takes_dead_letters(const CatalogTopic* topic) {
   if (topic == nullptr || !topic->keys) return {};
   return Error{Code::kInvalidArgument, "a dead-letter topic cannot have key.index=true"};

@@ -37,6 +37,8 @@ Result<void> check_keys_are_placed(const CatalogTopic& topic);
 /// For the own settings that a topic of this name is about to have.
 Result<void> check_key_configs(const Catalog& catalog, const std::string& topic,
                                const SettingMap& settings);
+/// kConflict while a queue needs the topic's index.
+Result<void> check_may_drop_index(const Catalog& catalog, const CatalogTopic& topic);
 /// For the topic that a queue is about to name as its dead-letter topic.
 Result<void> check_takes_dead_letters(const CatalogTopic* topic);
 

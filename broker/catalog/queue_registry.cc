@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/endian.h"
+#include "broker/catalog/key_checks.h"
 
 namespace strandlog::broker {
 namespace {
@@ -56,6 +57,36 @@ std::optional<QueueSubscription> find_subscription(const Catalog& catalog, const
 
 QueueRule queue_rule_of(const Catalog& catalog, const std::string& queue) {
   return queue_rule_of(catalog.configs().of({wire::ConfigEntity::Kind::kGroup, queue}));
+}
+
+// A forced recovery appends a second index.
+std::string queue_id_of(const ClusterId& cluster, const Catalog& catalog,
+                        const std::string& queue) {
+  const SettingMap& row = catalog.configs().of(queue_entity(queue));
+  const auto marker = row.find(kQueueExists);
+  if (marker == row.end()) return {};
+  const std::string indexes = marker->second.substr(marker->second.find(',') + 1);
+  return cluster.text() + "/" + indexes.substr(0, indexes.find(','));
+}
+
+std::vector<std::string> queues_of_topic(const Catalog& catalog, const TopicId& topic) {
+  std::vector<std::string> names;
+  for (const auto& [queue, topics] : catalog.configs().tables().subscriptions) {
+    if (topics.contains(topic)) names.push_back(queue);
+  }
+  return names;
+}
+
+Result<void> check_may_replace_by_key(const Catalog& catalog,
+                                      const std::vector<std::string>& topics) {
+  for (const std::string& name : topics) {
+    const CatalogTopic* topic = catalog.topic_named(name);
+    if (topic != nullptr && !topic->keys)
+      return Error{Code::kInvalidArgument, std::string(wire::kQueueReplacesByKey) +
+                                               " needs key.index=true on topic " + name};
+    if (topic != nullptr) TRY(check_keys_are_placed(*topic));
+  }
+  return {};
 }
 
 std::vector<wire::FormerSubscription> former_subscriptions(const Catalog& catalog,

@@ -32,6 +32,13 @@ std::vector<std::string> topics_of_queue(const Catalog& catalog, const std::stri
 std::optional<QueueSubscription> find_subscription(const Catalog& catalog, const std::string& queue,
                                                    const TopicId& id);
 QueueRule queue_rule_of(const Catalog& catalog, const std::string& queue);
+/// "CLUSTER/NUMBER". A queue that is created again, restored or linked gets another one.
+std::string queue_id_of(const ClusterId& cluster, const Catalog& catalog, const std::string& queue);
+/// The queues that read the topic.
+std::vector<std::string> queues_of_topic(const Catalog& catalog, const TopicId& topic);
+/// Each of these topics that exists needs an index of keys, and must pass check_keys_are_placed().
+Result<void> check_may_replace_by_key(const Catalog& catalog,
+                                      const std::vector<std::string>& topics);
 /// As a dead letter names the subscription that keeps its job.
 inline std::string subscription_name(const TopicId& topic, Index id) {
   return topic.text() + "/" + std::to_string(id.value);

@@ -45,6 +45,17 @@ struct BalanceConfig {
   uint64_t min_mean_bytes = 16u << 20;
 };
 
+/// None is a setting. The simulator lowers them, so that a few jobs take every path.
+struct QueueSizes {
+  size_t slots = 50'000;            ///< of a queue in one partition
+  size_t page_rows = 256;           ///< the most that a page of jobs has
+  size_t inline_bytes = 16u << 10;  ///< of pages that a snapshot may have in its last entry
+  size_t entry_bytes = 256u << 10;  ///< of an entry with pages. One turn appends about four
+  size_t memory_bytes = 2u << 20;   ///< of all pages; the others are cached in the state store
+  size_t change_entries = 64;       ///< at least so many lie between the snapshots of a large state
+  size_t part_bytes = 3u << 20;     ///< of a state that a link copies, in one message
+};
+
 struct CleanerConfig {
   static constexpr int64_t kAdaptiveRate = -1;  ///< see CompactionPace
 
@@ -151,6 +162,7 @@ struct BrokerConfig {
   KafkaConfig kafka;
   BalanceConfig balance;
   CleanerConfig cleaner;
+  QueueSizes queues;
   ArchiveConfig archive;
   TransactionConfig transactions;
   GroupLimits groups;

@@ -13,6 +13,7 @@ namespace strandlog::broker {
 
 constexpr const char* kGroupSessionMs = "consumer.session.timeout.ms";
 constexpr const char* kGroupHeartbeatMs = "consumer.heartbeat.interval.ms";
+constexpr const char* kQueueAllowsGrowth = "share.partition.growth.enable";
 constexpr const char* kLeaderThrottle = "leader.replication.throttled.rate";
 constexpr const char* kFollowerThrottle = "follower.replication.throttled.rate";
 constexpr const char* kProducerByteRate = "producer_byte_rate";
@@ -63,10 +64,13 @@ inline constexpr auto kRows = std::to_array<DynamicConfig>({
     {kGroup, wire::kQueueHeartbeatMs, kInt, 1000, 15'000, "1000"},
     {kGroup, wire::kQueueIsolation, kString, 0, 0, "read_uncommitted"},
     {kGroup, wire::kQueueKeyOrder, kBoolean, 0, 0, "false"},
+    {kGroup, wire::kQueueReplacesByKey, kBoolean, 0, 0, "false"},
     {kGroup, wire::kQueueAcceptsLate, kBoolean, 0, 0, "false"},
     {kGroup, wire::kQueueHandsOverLocks, kBoolean, 0, 0, "false"},
+    {kGroup, kQueueAllowsGrowth, kBoolean, 0, 0, "false"},
     {kGroup, wire::kQueueMaxLocks, kInt, 1, 20'000, "2000"},
     {kGroup, wire::kQueuePaused, kBoolean, 0, 0, "false"},
+    {kGroup, wire::kQueuePriorities, kBoolean, 0, 0, "false"},
     {kGroup, wire::kQueueLockMs, kInt, 1000, 43'200'000, "30000"},
     {kGroup, wire::kQueueRenews, kBoolean, 0, 0, "true"},
     {kGroup, wire::kQueueHoldsRetention, kBoolean, 0, 0, "false"},

@@ -75,7 +75,11 @@ QueueRule queue_rule_of(const SettingMap& configs) {
   rule.session_ms = number(wire::kQueueSessionMs);
   rule.may_renew = flag(wire::kQueueRenews);
   rule.orders_keys = flag(wire::kQueueKeyOrder);
-  rule.reads_committed = text(wire::kQueueIsolation) == "read_committed";
+  rule.has_priorities = flag(wire::kQueuePriorities);
+  rule.allows_growth = flag(kQueueAllowsGrowth);
+  rule.replaces_by_key = flag(wire::kQueueReplacesByKey);
+  // The index of keys has no aborted records.
+  rule.reads_committed = text(wire::kQueueIsolation) == "read_committed" || rule.replaces_by_key;
   rule.starts_at_earliest = text(wire::kQueueReset) == "earliest";
   rule.start_age_ms = parse_start_age(text(wire::kQueueReset));
   for (const std::string& delay : split_list(text(wire::kQueueRetryDelays)))

@@ -31,6 +31,9 @@ struct QueueRule {
   bool assigns_all = false;
   bool fixes_topics = false;
   bool is_paused = false;
+  bool has_priorities = false;
+  bool replaces_by_key = false;
+  bool allows_growth = false;
 
   int64_t retry_delay_ms(size_t failures) const;
 };

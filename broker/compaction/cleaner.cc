@@ -133,7 +133,8 @@ Result<void> Cleaner::take_entry(const EntryView& entry, bool may_hold) {
 void Cleaner::consider_as_end(const EntryView& entry, bool may_hold) {
   const EntryHeader& header = entry.header;
   // If the lists of earlier steps counted, each pass could need more steps than the last.
-  if (header.kind != EntryKind::kTrim && header.kind != EntryKind::kQueueSnapshot) {
+  if (header.kind != EntryKind::kTrim && header.kind != EntryKind::kQueueSnapshot &&
+      header.kind != EntryKind::kQueuePages) {
     if (may_hold && scanned_bytes_ < hold_bytes_) held_.push_back(entry);
     scanned_bytes_ += entry.whole.size();
   }

@@ -230,7 +230,8 @@ void Compactor::decide(Replica& replica, const CompactionRule& rule) {
   if (!is_forced && !resumes) {
     if (is_dirty && !knows_oldest_dirty(replica, known)) return;
     if (!is_compaction_due(hastened_by_low_space(rule, replica, context_.health), log, stable_end,
-                           is_dirty ? known.oldest_dirty->second : 0, context_.turn.expiry_ms())) {
+                           is_dirty ? known.oldest_dirty->second : 0, context_.turn.expiry_ms(),
+                           replica.queue_page_bytes)) {
       if (is_requested) known.outcome.emplace();
       known.lacks_room = false;
       return;

@@ -44,7 +44,8 @@ Offset first_retained(const CompactionRule& rule, const store::CompactedPrefix& 
 }
 
 bool is_compaction_due(const CompactionRule& rule, const store::ReplicaState& log,
-                       Offset stable_end, int64_t oldest_dirty_ms, int64_t now_ms) {
+                       Offset stable_end, int64_t oldest_dirty_ms, int64_t now_ms,
+                       uint64_t page_bytes) {
   const CleanupPolicy& policy = rule.policy;
   uint64_t clean = 0, replaced = 0;
   if (log.prefix) {
@@ -65,7 +66,7 @@ bool is_compaction_due(const CompactionRule& rule, const store::ReplicaState& lo
     return true;
   if (!is_dirty) {
     // Garbage is what retention.bytes has dropped, or what an abandoned step has written.
-    const uint64_t needed = clean + log.queue_entries.newest_snapshot().bytes;
+    const uint64_t needed = clean + log.queue_entries.newest_snapshot().bytes + page_bytes;
     const bool has_garbage = log.prefix && log.next_offset == clean_end &&
                              log.bytes > needed + std::max(clean / 8, kMinGarbageBytes);
     return has_garbage || replaced > clean;

@@ -30,9 +30,11 @@ inline Offset clean_end_of(const store::ReplicaState& log) {
 Offset first_retained(const CompactionRule& rule, const store::CompactedPrefix& prefix);
 
 /// `stable_end` is the last stable offset. `oldest_dirty_ms` is the append time of the first record
-/// from clean_end_of(log) on; it counts only if there is one.
+/// from clean_end_of(log) on; it counts only if there is one. `page_bytes` is
+/// Replica::queue_page_bytes.
 bool is_compaction_due(const CompactionRule& rule, const store::ReplicaState& log,
-                       Offset stable_end, int64_t oldest_dirty_ms, int64_t now_ms);
+                       Offset stable_end, int64_t oldest_dirty_ms, int64_t now_ms,
+                       uint64_t page_bytes = 0);
 
 /// Removes the first parts, as far as they exceed retention.bytes or are deleted.
 void drop_unretained(const CompactionRule& rule, store::CompactedPrefix& prefix);

@@ -251,6 +251,7 @@ Result<wire::catalog::Command> TopicRequests::plan(const wire::AlterTopicRequest
     TRY(check_tier_change(topic->settings, catalog_.configs().with_defaults(changed, config_.id),
                           config_));
   if (!topic->keys) TRY(check_key_configs(catalog_, request.name, changed));
+  if (topic->keys && !has_key_index(changed)) TRY(check_may_drop_index(catalog_, *topic));
   auto present = static_cast<uint32_t>(topic->partitions.size());
   wire::catalog::AlterTopic command{topic->id, request.set, request.unset, present, {}};
   if (request.partitions != 0 && request.partitions < present) {

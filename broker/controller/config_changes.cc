@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/catalog/feature_level.h"
 #include "broker/catalog/key_checks.h"
 #include "broker/catalog/queue_registry.h"
 #include "broker/common/broker_settings.h"
@@ -72,6 +73,13 @@ Result<void> check_queue_change(const Catalog& catalog, const wire::ChangeConfig
   const bool is_registry = change.entity.kind == EntityKind::kQueue;
   if (!is_registry && std::ranges::none_of(change.set, is_for_queues)) return {};
   if (is_registry) return check_subscriptions(catalog, change);
+  // A broker of version 0.5.0 knows none of these names.
+  for (const char* name : {wire::kQueuePriorities, wire::kQueueReplacesByKey, kQueueAllowsGrowth}) {
+    if (change.set.contains(name)) TRY(require_feature_level(catalog, kLevelPagedJobs, name));
+  }
+  if (queue_rule_of(change.set).replaces_by_key &&
+      !queue_rule_of(catalog, change.entity.name).replaces_by_key)
+    TRY(check_may_replace_by_key(catalog, topics_of_queue(catalog, change.entity.name)));
   const auto target = change.set.find(wire::kDeadLetterTopic);
   if (target != change.set.end() &&
       std::ranges::count(topics_of_queue(catalog, change.entity.name), target->second) > 0)

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/option_types.h"
 #include "broker/catalog/backup_rows.h"
+#include "broker/catalog/key_checks.h"
 #include "broker/catalog/link_rows.h"
 #include "broker/catalog/queue_registry.h"
 
@@ -177,6 +179,15 @@ Result<std::deque<wire::ChangeConfigs>> QueueCoordinator::commands_for(
       if (!catalog.configs().of(group).contains(name)) configs.try_emplace(name, value);
     }
   }
+  const auto replaces = configs.find(wire::kQueueReplacesByKey);
+  if (request.action == Action::kCreate && replaces != configs.end() &&
+      lowercase(replaces->second) == "true") {
+    // The client has just turned the index on, and this broker may not know that yet.
+    for (const std::string& topic : request.topics) {
+      if (!catalog.topic_named(topic)->keys) return Error{Code::kStale, no_key_index(topic).text};
+    }
+    TRY(check_may_replace_by_key(catalog, request.topics));
+  }
   if (!configs.empty()) commands.push_back({group, configs});
   if (auto command = plan_subscriptions(catalog, request.queue, request.topics)) {
     TRY(check_subscriptions(catalog, *command));
@@ -237,6 +248,8 @@ wire::DescribeQueuesAnswer::Queue QueueCoordinator::describe(const std::string& 
                                                              bool has_details) const {
   wire::DescribeQueuesAnswer::Queue described{queue, topics_of_queue(context_.catalog, queue)};
   described.configs = context_.catalog.configs().of({wire::ConfigEntity::Kind::kGroup, queue});
+  if (has_details)
+    described.id = queue_id_of(context_.broker_state.cluster, context_.catalog, queue);
   if (!has_details)
     std::erase_if(described.configs,
                   [](const auto& one) { return one.first != wire::kQueuePaused; });

@@ -40,6 +40,9 @@ Result<Json> get_queue(ClusterReader& cluster, const std::string& name, const st
 Result<Json> post_queue_configs(ClusterReader& cluster, const std::string& name,
                                 const std::string& text);
 Result<Json> post_redrive(ClusterReader& cluster, const std::string& name, const std::string& text);
+Result<Json> post_cancel(ClusterReader& cluster, const std::string& name, const std::string& text);
+Result<Json> post_make_due(ClusterReader& cluster, const std::string& name,
+                           const std::string& text);
 Result<Json> post_purge(ClusterReader& cluster, const std::string& name, const std::string& text);
 
 // api_groups.cc

@@ -39,10 +39,34 @@ Json listed_jobs(const wire::ListedJobs& jobs, const DescribedQueue& queue) {
           {"state", kJobStates.at(static_cast<size_t>(jobs.state))},
           {"deliveries", has_counts ? Json(jobs.deliveries) : Json()},
           {"failures", has_counts ? Json(jobs.failures) : Json()},
+          {"priority", jobs.priority ? Json(*jobs.priority) : Json()},
           {"until_ms", jobs.due_ms == 0 ? Json() : Json(jobs.due_ms)},
           {"member", is_held ? Json(holder->id) : Json()},
           {"client", is_held ? Json(holder->client) : Json()},
           {"host", is_held ? Json(holder->host) : Json()}};
+}
+
+Result<Json> post_job_change(ClusterReader& cluster, const std::string& name,
+                             const std::string& text, wire::QueueOffsetsRequest::Action action) {
+  ASSIGN(const Body body, Body::parse(text, {"topic", "partition", "offset", "key"}));
+  ASSIGN(const auto topic, body.text("topic"));
+  ASSIGN(const auto key, body.text("key"));
+  ASSIGN(const auto partition, body.number("partition", 0, INT32_MAX));
+  ASSIGN(const auto offset, body.number("offset", 0, Body::kMaxNumber));
+  if (!topic || (key ? partition || offset : !partition || !offset))
+    return Error{Code::kInvalidArgument, "give topic, and either key or partition and offset"};
+  const broker::ChosenJob job{*topic, key, static_cast<uint32_t>(partition.value_or(0)),
+                              Offset{static_cast<uint64_t>(offset.value_or(0))}};
+  ASSIGN(const auto found,
+         cluster.run<wire::QueueOffsetsAnswer::Item>(
+             [name, action, job](const Router& router, const RouteLimits& limits) {
+               return change_job(router, name, action, job, limits);
+             }));
+  return Json{{"queue", name},
+              {"topic", *topic},
+              {"partition", found.where.partition},
+              {"offset", found.found_at.value},
+              {"was", kFoundJobStates.at(static_cast<size_t>(found.found) - 1)}};
 }
 
 }  // namespace
@@ -138,6 +162,15 @@ Result<Json> post_redrive(ClusterReader& cluster, const std::string& name,
                                 return redrive_queue(router, name, chosen, limits);
                               }));
   return Json{{"queue", name}, {"redriven", done.revived}, {"missing", done.missing}};
+}
+
+Result<Json> post_cancel(ClusterReader& cluster, const std::string& name, const std::string& text) {
+  return post_job_change(cluster, name, text, wire::QueueOffsetsRequest::Action::kCancel);
+}
+
+Result<Json> post_make_due(ClusterReader& cluster, const std::string& name,
+                           const std::string& text) {
+  return post_job_change(cluster, name, text, wire::QueueOffsetsRequest::Action::kMakeDue);
 }
 
 Result<Json> post_purge(ClusterReader& cluster, const std::string& name, const std::string& text) {

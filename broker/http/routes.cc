@@ -59,6 +59,8 @@ PostHandler post_handler_of(const Path& path) {
   if (is_part(path, "topics", "records")) return post_record;
   if (is_part(path, "queues", "configs")) return post_queue_configs;
   if (is_part(path, "queues", "redrive")) return post_redrive;
+  if (is_part(path, "queues", "cancel")) return post_cancel;
+  if (is_part(path, "queues", "make-due")) return post_make_due;
   if (is_part(path, "queues", "purge")) return post_purge;
   return is_part(path, "groups", "offsets") ? post_offsets : nullptr;
 }

@@ -37,15 +37,15 @@ Error KeyView::failed(const Error& error) const {
   return {Code::kBusy, "the index of keys cannot be read, and is being built again: retry"};
 }
 
-Result<std::optional<KeyHit>> KeyView::last_in_tail(const KeyName& name,
+Result<std::optional<KeyHit>> KeyView::last_in_tail(const KeyName& name, Offset end,
                                                     std::optional<int64_t> producer) const {
   const Offset indexed = indexer_.index().head().end;
   std::optional<KeyHit> found;
   bool is_open = false;
-  if (indexed >= end_) return found;
+  if (indexed >= end) return found;
   indexer_.tail().search(name, [&](const KeyedBatch& batch, const KeyHit& hit) {
     if (hit.offset < indexed) return false;
-    const Outcome outcome = hit.offset < end_ ? outcome_of(batch) : Outcome::kAborted;
+    const Outcome outcome = hit.offset < end ? outcome_of(batch) : Outcome::kAborted;
     if (outcome == Outcome::kAborted) return true;
     is_open = outcome == Outcome::kOpen && batch.producer != producer;
     found = hit;
@@ -55,16 +55,20 @@ Result<std::optional<KeyHit>> KeyView::last_in_tail(const KeyName& name,
   return found;
 }
 
-Result<std::optional<KeyHit>> KeyView::last_record(std::string_view key) const {
+Result<std::optional<KeyHit>> KeyView::last_kept(std::string_view key, Offset end) const {
   const KeyName name = KeyName::of(key);
-  ASSIGN(std::optional<KeyHit> found, last_in_tail(name, std::nullopt));
-  if (!found) {
-    const KeyIndex& index = indexer_.index();
-    context_.page_reads += index.head().runs.size();
-    const auto indexed = find_last(index.rows(), index.head().runs, name, end_);
-    if (!indexed.ok()) return failed(indexed.error());
-    found = *indexed;
-  }
+  end = std::min(end, end_);
+  ASSIGN(const std::optional<KeyHit> found, last_in_tail(name, end, std::nullopt));
+  if (found) return found;
+  const KeyIndex& index = indexer_.index();
+  context_.page_reads += index.head().runs.size();
+  const auto indexed = find_last(index.rows(), index.head().runs, name, end);
+  if (!indexed.ok()) return failed(indexed.error());
+  return *indexed;
+}
+
+Result<std::optional<KeyHit>> KeyView::last_record(std::string_view key) const {
+  ASSIGN(const std::optional<KeyHit> found, last_kept(key, end_));
   if (const auto loss = unaccepted_loss(found ? found->offset.plus(1) : Offset{}))
     return error_of(*loss);
   return found;
@@ -76,7 +80,7 @@ Result<std::optional<KeyHit>> KeyView::find_id(const RecordKeys& keys, size_t en
   const KeyName name = keys.name_of(keys.entries()[entry]);
   const int64_t since_ms = context_.turn.append_ms() - message_id_window_ms(topic_);
   const KeyIndex& index = indexer_.index();
-  ASSIGN(std::optional<KeyHit> found, last_in_tail(name, producer));
+  ASSIGN(std::optional<KeyHit> found, last_in_tail(name, end_, producer));
   if (probe != nullptr && probe->since_ms > since_ms) probe = nullptr;
   if (!found) {
     std::span<const KeyRun> runs = index.head().runs;

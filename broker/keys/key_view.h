@@ -17,6 +17,8 @@ class KeyView {
 
   /// It may be a tombstone. kLost if a later one may have been lost.
   Result<std::optional<KeyHit>> last_record(std::string_view key) const;
+  /// The same among the records below `end` that have survived.
+  Result<std::optional<KeyHit>> last_kept(std::string_view key, Offset end) const;
   /// The record that was stored within the window with the ID of entry number `entry` of `keys`.
   /// The open transaction of `producer` counts as committed.
   Result<std::optional<KeyHit>> find_id(const RecordKeys& keys, size_t entry, const IdProbe* probe,
@@ -40,7 +42,7 @@ class KeyView {
 
   Outcome outcome_of(const KeyedBatch& batch) const;
   /// The newest in the tail that is not aborted.
-  Result<std::optional<KeyHit>> last_in_tail(const KeyName& name,
+  Result<std::optional<KeyHit>> last_in_tail(const KeyName& name, Offset end,
                                              std::optional<int64_t> producer) const;
   Error failed(const Error& error) const;
 

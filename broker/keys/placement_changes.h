@@ -1,5 +1,5 @@
 // PlacementChanges: refuses more partitions, or another partitioner, for an indexed topic that has
-// records.
+// records. It also refuses more partitions while an ordered queue has a job with a long delay.
 #pragma once
 
 #include <list>
@@ -23,7 +23,7 @@ class PlacementChanges {
   struct Check {
     ReplyTo to;
     std::function<void()> proceed;
-    Task<ItemsOf<wire::ListOffsetsAnswer>> ends;
+    Async<> verdict;
   };
 
   const Router& router_;

@@ -9,7 +9,7 @@
 namespace strandlog::broker {
 namespace {
 
-constexpr size_t kQueuesAtOnce = 16, kDeliveryBytesPerRequest = 4u << 20;
+constexpr size_t kQueuesAtOnce = 16, kDeliveryBytesPerRequest = QueueSizes{}.part_bytes;
 constexpr int64_t kCopyJobsMs = 3000;
 
 /// A partition in which nothing has happened does not count, so that a new one changes nothing.
@@ -81,6 +81,28 @@ Async<> forget_start_offsets(SyncRound& round, const QueueCapture& capture) {
   });
   if (forgotten > 0) AWAIT_TRY(round.change(std::move(next)));
   co_return {};
+}
+
+/// Sends the leader all but the last part of the request's last item, and leaves that part in it.
+Async<> send_first_parts(SyncRound& round, wire::QueueOffsetsRequest& request) {
+  const size_t part_bytes = round.context.config.queues.part_bytes;
+  auto& item = request.items.back();
+  if (item.delivery.size() <= part_bytes) co_return {};
+  const std::string whole = std::move(item.delivery);
+  item.part = {wire::queue_hash(whole), whole.size()};
+  for (;; item.part.position += part_bytes) {
+    item.delivery = whole.substr(item.part.position, part_bytes);
+    if (item.part.position + part_bytes >= whole.size()) co_return {};
+    const wire::QueueOffsetsRequest part{.queue = request.queue,
+                                         .items = {item},
+                                         .catalog_index = request.catalog_index,
+                                         .copied_by = request.copied_by,
+                                         .keeps_finished = request.keeps_finished};
+    auto asking = round.context.router.ask_leaders<wire::QueueOffsetsAnswer>(
+        part, {kCopyJobsMs, kCopyJobsMs});
+    const auto items = co_await asking;
+    if (items[0].error) co_return to_error(*items[0].error);
+  }
 }
 
 }  // namespace
@@ -243,6 +265,7 @@ Async<> WholeQueues::copy_jobs(SyncRound& round, const QueueCapture& capture, st
     request.items.push_back({{topic->id, static_cast<uint32_t>(partition.index)}});
     if (!copied.use.is_used_here && copied.deliveries[partition] != hash)
       request.items.back().delivery = delivery;
+    AWAIT_TRY(send_first_parts(round, request));
     largest = std::max(largest, request.items.back().delivery.size());
     sent.emplace_back(partition, copied.use.is_used_here ? 0 : hash);
   }

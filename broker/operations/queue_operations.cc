@@ -1,5 +1,6 @@
 #include "broker/operations/queue_operations.h"
 
+#include "broker/catalog/key_checks.h"
 #include "broker/operations/catalog_changes.h"
 
 namespace strandlog::broker {
@@ -53,7 +54,7 @@ Async<QueueItems> change_queue_jobs(const Router& router, std::string name, JobA
   AWAIT_ASSIGN(auto found, look_up_queue(router, name, limits));
   AWAIT_TRY(router.wait_for_catalog(Index{found.catalog_index}, 0));  // or it might miss a topic
   const wire::QueueOffsetsRequest request{
-      .queue = name, .catalog_index = found.catalog_index, .action = action};
+      .queue = name, .catalog_index = found.catalog_index, .action = action, .pages_expired = true};
   auto changing =
       ask_chosen_partitions(router, std::move(found.queues[0]), request, std::move(chosen), limits);
   QueueProgress changed = co_await changing;
@@ -106,6 +107,29 @@ Async<uint64_t> purge_queue(const Router& router, std::string name, bool purges_
   co_return purged;
 }
 
+Async<wire::QueueOffsetsAnswer::Item> change_job(const Router& router, std::string name,
+                                                 JobAction action, ChosenJob job,
+                                                 RouteLimits limits) {
+  AWAIT_ASSIGN(const auto found, look_up_queue(router, name, limits));
+  const CatalogTopic* topic = router.catalog().topic_named(job.topic);
+  if (topic != nullptr && job.key) job.partition = key_placement_of(*topic).partition_of(*job.key);
+  if (topic == nullptr || std::ranges::count(found.queues[0].topics, job.topic) == 0 ||
+      job.partition >= topic->partitions.size())
+    co_return Error{Code::kNotFound, "the queue has no such partition"};
+  const wire::QueueOffsetsRequest request{.queue = name,
+                                          .items = {{{topic->id, job.partition}, job.offset}},
+                                          .catalog_index = found.catalog_index,
+                                          .action = action,
+                                          .is_by_key = job.key.has_value(),
+                                          .key = job.key.value_or("")};
+  auto asking = ask_queue_leaders(router, request, limits);
+  const QueueItems items = co_await asking;
+  if (items[0].error) co_return to_error(*items[0].error);
+  if (items[0].found == wire::FoundJob::kNone)
+    co_return Error{Code::kNotFound, "the topic has no such record"};
+  co_return items[0];
+}
+
 Async<Redriven> redrive_queue(const Router& router, std::string name,
                               std::optional<ChosenJobs> chosen, RouteLimits limits) {
   AWAIT_ASSIGN(const QueueItems items,
@@ -115,8 +139,9 @@ Async<Redriven> redrive_queue(const Router& router, std::string name,
   for (const auto& item : items) {
     redriven.revived += item.changed;
     if (!chosen) redriven.missing += item.forgotten;
-    for (const wire::JobRange& range : item.expired)
-      redriven.missing += range.end.value - range.begin.value;
+    uint64_t listed = 0;  // a leader of version 0.5.0 only lists them
+    for (const wire::JobRange& range : item.expired) listed += range.end.value - range.begin.value;
+    redriven.missing += std::max(listed, item.expired_jobs);
   }
   co_return redriven;
 }

@@ -38,6 +38,17 @@ struct ChosenJobs {
   uint32_t partition = 0;
   wire::JobRange offsets;
 };
+struct ChosenJob {
+  std::string topic;
+  std::optional<std::string> key;  ///< its last job; otherwise the one at this position
+  uint32_t partition = 0;
+  Offset offset = {};
+};
+/// Cancels the job, or makes it due.
+Async<wire::QueueOffsetsAnswer::Item> change_job(const Router& router, std::string name,
+                                                 wire::QueueOffsetsRequest::Action action,
+                                                 ChosenJob job, RouteLimits limits);
+
 struct Redriven {
   uint64_t revived = 0;
   uint64_t missing = 0;  ///< their records are deleted

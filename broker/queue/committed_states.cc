@@ -57,6 +57,7 @@ void CommittedStates::apply(const store::ReadResult& result) {
   if (is_snapshot) queues_.clear();
   for (QueueUpdate& update : *updates) {
     update.ranges.clear();
+    update.paging.reset();
     if (update.extension)
       update.extension = QueueUpdate::Extension{.spans = std::move(update.extension->spans)};
     Queue& queue = queues_[update.queue];

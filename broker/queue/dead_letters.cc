@@ -20,8 +20,10 @@ const char* cause_of_death(DeliveryRange::Status status) {
   if (status == DeliveryRange::Status::kRejected) return "a consumer rejected the record";
   if (status == DeliveryRange::Status::kExhausted)
     return "the record reached the delivery count limit";
+  if (status == DeliveryRange::Status::kUnreadablePriority)
+    return "the header strandlog-priority is not 0, 1, 2 or 3";
   return "the header strandlog-not-before has neither milliseconds since 1970 nor an ISO 8601 time "
-         "with a zone";
+         "with a zone; a delay is not such a time";
 }
 }  // namespace
 
@@ -37,20 +39,19 @@ std::optional<Offset> DeadLetters::advance() {
 }
 
 std::optional<Offset> DeadLetters::build() {
-  if (window_.dying().empty() || context_.turn.now < try_again_ ||
+  if (window_.slots().dying().empty() || context_.turn.now < try_again_ ||
       context_.dead_letter_writes >= kMaxDeadLetterWrites)
     return std::nullopt;
   const bool copies = window_.rule().copies_dead_letters && form_ != Form::kWithoutRecord;
-  are_kept_ = window_.can_keep_dead();
   BatchBuilder builder;
-  for (const Offset offset : window_.dying()) {
+  for (const Offset offset : window_.slots().dying()) {
     const RecordChunk* chunk = copies ? cache_.find(offset) : nullptr;
     if (copies && chunk == nullptr) break;
     add_letter(builder, offset, chunk);
     offsets_.push_back(offset);
     if (form_ != Form::kMany || builder.estimated_bytes() >= kDeadLetterBatchBytes) break;
   }
-  if (offsets_.empty()) return *window_.dying().begin();
+  if (offsets_.empty()) return *window_.slots().dying().begin();
   // The source may have accepted the record only because it was compressed.
   batch_ = Bytes::take(builder.build(form_ == Form::kOne ? Codec::kZstd : Codec::kNone).value());
   barrier_ = log_.barrier();
@@ -82,16 +83,17 @@ void DeadLetters::add_letter(BatchBuilder& builder, Offset offset, const RecordC
     if (header.key == wire::kMessageIdHeader) header.key = wire::kOriginalIdHeader;
   }
   const DeliveryRange& range = *window_.state().find(offset);
-  const std::array<std::pair<std::string_view, std::string>, 6> added = {
+  const std::array<std::pair<std::string_view, std::string>, 8> added = {
       {{"__dlq.errors.topic", spec_.topic_name},
        {"__dlq.errors.partition", std::to_string(spec_.partition)},
        {"__dlq.errors.offset", std::to_string(offset.value)},
        {"__dlq.errors.group", queue_},
+       {"__dlq.errors.group.id",
+        queue_id_of(context_.broker_state.cluster, context_.catalog, queue_)},
        {"__dlq.errors.delivery.count", std::to_string(range.deliveries)},
-       {"__dlq.errors.message", cause_of_death(range.status)}}};
+       {"__dlq.errors.message", cause_of_death(range.status)},
+       {"__dlq.errors.revivable", subscription_name(spec_.topic, id_)}}};
   for (const auto& [name, value] : added) letter.headers.push_back({name, view_of(value)});
-  const std::string kept_by = subscription_name(spec_.topic, id_);
-  if (are_kept_) letter.headers.push_back({"__dlq.errors.revivable", view_of(kept_by)});
   CHECK(builder.add(letter).ok());
 }
 
@@ -127,7 +129,7 @@ void DeadLetters::finish(const Result<void>& result) {
   abandon();
   const Form tried = std::exchange(form_, Form::kMany);
   if (result.ok() || is_mutant(Mutant::kDeadLetterNotAwaited)) {
-    for (const Offset offset : offsets) window_.mark_dead(offset, are_kept_);
+    for (const Offset offset : offsets) window_.mark_dead(offset);
     context_.metrics.counters[counter_name("queue_dead_letters_total")] += offsets.size();
     failures_ = 0;
     if (tried != Form::kWithoutRecord) return;

@@ -46,7 +46,6 @@ class DeadLetters {
   QueueLog& log_;
   Form form_ = Form::kMany;
   std::vector<Offset> offsets_;
-  bool are_kept_ = false;  ///< as dead jobs, which their letters say
   Bytes batch_;
   QueueLog::Barrier barrier_ = 0;
   PendingCall produce_;

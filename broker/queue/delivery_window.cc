@@ -1,4 +1,4 @@
-// DeliveryWindow: the slots, their locks and their acknowledgements.
+// DeliveryWindow: deliveries, their acknowledgements, and dead jobs.
 #include "broker/queue/delivery_window.h"
 
 #include <algorithm>
@@ -9,232 +9,154 @@
 
 namespace strandlog::broker {
 
-DeliveryWindow::DeliveryWindow(DeliveryState state, QueueRule rule, const QueueTime& time)
-    : state_(std::move(state)), rule_(std::move(rule)), time_(time) {
-  extend();
+DeliveryWindow::DeliveryWindow(DeliveryState state, QueueRule rule, const QueueTime& time,
+                               Offset inherited_end)
+    : basis_{std::move(state), std::move(rule), time}, inherited_end_(inherited_end) {
+  // A state from below feature level 15 did not keep its dead jobs.
+  if (!std::exchange(basis_.state.is_extended, true) && basis_.rule.dead_letter_topic.empty())
+    basis_.state.forgotten = basis_.state.dead;
   rewind();
 }
 
 void DeliveryWindow::set_rule(QueueRule rule) {
-  const bool rewinds =
-      rule.orders_keys != rule_.orders_keys || rule.reads_committed != rule_.reads_committed;
-  rule_ = std::move(rule);
-  if (rewinds) rewind();
-  follow_order();
-  while (rule_.dead_letter_topic.empty() && !dying_.empty()) mark_dead(*dying_.begin());
+  const bool rewinds = rule.orders_keys != basis_.rule.orders_keys ||
+                       rule.has_priorities != basis_.rule.has_priorities ||
+                       rule.reads_committed != basis_.rule.reads_committed;
+  basis_.rule = std::move(rule);
+  if (rewinds) {
+    inherited_end_ = std::max(inherited_end_, cursor_);
+    rewind();
+  }
+  parked_.follow_order();
+  while (basis_.rule.dead_letter_topic.empty() && !slots_.dying().empty())
+    mark_dead(*slots_.dying().begin());
 }
 
-void DeliveryWindow::extend() {
-  if (std::exchange(state_.is_extended, true)) return;
-  if (rule_.dead_letter_topic.empty()) state_.forgotten = state_.dead;
+void DeliveryWindow::set_limits(const WindowLimits& limits) {
+  basis_.limits = limits;
+  page_out_delayed();
 }
 
 void DeliveryWindow::set_time(const QueueTime& time) {
-  time_ = time;
-  unloaded_.set_time(time.now);
-  while (time.is_confirmed && !scheduled_.empty() && scheduled_.begin()->first <= time.wall_ms)
-    enqueue(slots_.at(scheduled_.begin()->second));
-  while (!retrying_.empty() && retrying_.begin()->first <= time.now)
-    enqueue(slots_.at(retrying_.begin()->second));
-  if (time.now >= first_expiry_) check_locks(time.now);
+  basis_.time = time;
+  basis_.state.waiting.set_time(time.wall_ms);
+  slots_.follow_time();
+  if (time.now >= locks_.next_deadline()) check_locks(time.now);
 }
 
-void DeliveryWindow::store_locks_now() { check_locks(time_.now.plus_ms(kStoreLockAfterMs)); }
+void DeliveryWindow::store_locks_now() {
+  check_locks(basis_.time.now.plus_ms(JobLocks::kStoreAfterMs));
+}
 
 void DeliveryWindow::check_locks(Time store_until) {
-  constexpr int64_t kCheckAgainMs = 20;
-  first_expiry_ = Time{INT64_MAX};
-  for (auto next = locks_.begin(); next != locks_.end();) {
-    auto& [offset, held] = *next++;
-    if (held.expires <= time_.now) {
-      abandon(slots_.find(offset), held, true);
-      continue;
-    }
-    if (held.stored_at <= store_until) {
-      held.stored_at = Time{INT64_MAX};
-      store(slots_.at(offset), DeliveryRange::Status::kLocked, 0, held.member);
-    }
-    first_expiry_ = std::min(
-        {first_expiry_, held.expires, std::max(held.stored_at, time_.now.plus_ms(kCheckAgainMs))});
-  }
+  for (const Offset offset : locks_.check(store_until)) abandon(offset, true);
 }
 
 Time DeliveryWindow::next_deadline() const {
   constexpr int64_t kFarMs = 3'600'000;
-  Time next = std::min(first_expiry_, unloaded_.next_deadline());
-  if (!retrying_.empty()) next = std::min(next, retrying_.begin()->first);
-  if (!time_.is_confirmed) return next;
-  int64_t wall_ms = time_.wall_ms + kFarMs;
-  if (state_.schedule.id != 0 && has_complete_index()) {
-    wall_ms = index_->next_count_ms().value_or(wall_ms);
-    if (const auto first = index_->first_due(); first && may_release())
-      wall_ms = std::min(wall_ms, first->ms);
+  const QueueTime& time = basis_.time;
+  int64_t wall_ms =
+      std::min(time.wall_ms + kFarMs, state().waiting.next_due_ms().value_or(INT64_MAX));
+  if (time.is_confirmed) {
+    wall_ms = std::min(wall_ms, parked_.next_work_ms(may_release()).value_or(wall_ms));
+    if (!slots_.scheduled().empty()) wall_ms = std::min(wall_ms, slots_.scheduled().begin()->first);
   }
-  if (!scheduled_.empty()) wall_ms = std::min(wall_ms, scheduled_.begin()->first);
-  return std::min(next, time_.now.plus_ms(std::min(wall_ms - time_.wall_ms, kFarMs)));
+  return std::min(
+      {locks_.next_deadline(), slots_.next_deadline(), time.now.plus_ms(wall_ms - time.wall_ms)});
 }
 
-void DeliveryWindow::change(const DeliveryRange& range) {
-  if (range.begin >= range.end) return;
-  state_.assign(range);
-  if (!changes_.empty() && changes_.back().is_continued_by(range)) {
-    changes_.back().end = range.end;
-  } else {
-    changes_.push_back(range);
+std::optional<std::string> DeliveryWindow::find_broken_invariant() const {
+  const DeliveryState& stored = state();
+  for (const auto& broken : {slots_.find_broken_invariant(), locks_.find_broken_invariant(),
+                             order_.find_broken_invariant(), parked_.find_broken_invariant(cursor_),
+                             stored.waiting.find_broken_invariant(!stored.facts.is_mixed),
+                             stored.dead_jobs.find_broken_invariant(false),
+                             stored.withdrawn.find_broken_invariant(false)}) {
+    if (broken) return broken;
   }
-}
-
-void DeliveryWindow::store(const Slot& slot, DeliveryRange::Status status, int64_t retry_at_ms,
-                           Member member) {
-  const Offset offset = slot.record.offset;
-  const bool has_own_delay = slot.has_own_delay && retry_at_ms != 0;
-  change({offset, offset.plus(1), status, slot.deliveries, retry_at_ms, member, slot.excused,
-          slot.abandons, has_own_delay, has_own_delay ? slot.own_delay_bits : uint8_t{0}});
-}
-
-QueueUpdate DeliveryWindow::changes(const std::string& queue, Index id) const {
-  std::vector<DeliveryRange> kept;
-  for (DeliveryRange range : changes_) {
-    range.begin = std::max(range.begin, state_.start());
-    if (range.begin < range.end) kept.push_back(range);
+  for (const auto& [offset, slot] : slots_.all()) {
+    const DeliveryRange* known = stored.find(offset);
+    const bool is_done =
+        known != nullptr ? known->status == Status::kDone : offset < stored.start();
+    if (is_done || offset >= cursor_ || stored.waiting.find(offset))
+      return "job " + std::to_string(offset.value) + " has a slot, and is also somewhere else";
+    if (slot.is_cancelled && (known == nullptr || !known->is_cancelled))
+      return "the cancellation of job " + std::to_string(offset.value) + " is not stored";
   }
-  return state_.changes(queue, id, std::move(kept));
+  uint64_t tracked = slots_.size() + (stored.is_paged ? 0 : stored.waiting.jobs());
+  for (const auto& [begin, range] : inherited_) tracked += range.jobs();
+  if (stored.end() > cursor_ || stored.waiting.end() > cursor_ ||
+      cursor_.value - stored.done_count() != tracked)
+    return "an unfinished job below the cursor has neither a slot nor a row";
+  return std::nullopt;
 }
 
-void DeliveryWindow::forget_changes() {
-  changes_.clear();
-  has_new_counts_ = false;
-  state_.forget_changes();
-}
-
-void DeliveryWindow::leave_place(Slot& slot) {
-  const Offset offset = slot.record.offset;
-  switch (std::exchange(slot.place, Place::kBehindKey)) {
-    case Place::kBehindKey:
-      break;
-    case Place::kScheduled:
-      scheduled_.erase({slot.record.not_before_ms, offset});
-      break;
-    case Place::kRetrying:
-      retrying_.erase({slot.retry_at, offset});
-      break;
-    case Place::kUnread:
-      unread_.erase(offset);
-      --due_jobs_;
-      break;
-    case Place::kAvailable:
-      due_jobs_ -= slot.was_parked ? 1 : 0;
-      available_.erase(*available_.begin() == offset ? available_.begin()
-                                                     : available_.find(offset));
-      available_bytes_ -= slot.record.bytes;
-      break;
-    case Place::kSuspect:
-      suspects_.erase(offset);
-      break;
-    case Place::kLocked:
-      locks_.erase(offset);
-      break;
-    case Place::kDying:
-      dying_.erase(offset);
-      break;
-  }
-}
-
-void DeliveryWindow::enqueue(Slot& slot) {
-  leave_place(slot);
-  const QueuedRecord& record = slot.record;
-  if (!slot.has_turn) return;
-  if (record.not_before_ms > due_until_ms()) {
-    slot.place = Place::kScheduled;
-    scheduled_.emplace(record.not_before_ms, record.offset);
-  } else if (slot.retry_at > time_.now) {
-    slot.place = Place::kRetrying;
-    retrying_.emplace(slot.retry_at, record.offset);
-  } else if (rule_.counts_failures && slot.abandons >= kSuspectAbandons) {
-    slot.place = Place::kSuspect;
-    suspects_.insert(record.offset);
-  } else if (slot.is_unread) {
-    slot.place = Place::kUnread;
-    unread_.insert(record.offset);
-    ++due_jobs_;
-  } else {
-    due_jobs_ += slot.was_parked ? 1 : 0;
-    slot.place = Place::kAvailable;
-    available_.insert(available_.end(), record.offset);
-    available_bytes_ += record.bytes;
-  }
-}
-
-void DeliveryWindow::finish(Slots::iterator slot) {
-  change({slot->first, slot->first.plus(1)});
-  leave_place(slot->second);
-  remove(slot);
+void DeliveryWindow::finish(JobSlot& slot) {
+  const QueuedRecord record = slot.record;
+  basis_.state.change({record.offset, record.offset.plus(1)});
+  locks_.end(slot);
+  remove(slots_.from(record.offset));
+  settle(record.key);
 }
 
 // Workers accept hundreds of adjacent records at once. This searches no tree for each of them.
-DeliveryWindow::Locks::iterator DeliveryWindow::accept_run(Locks::iterator held, Offset end) {
+void DeliveryWindow::accept_run(JobLocks::Map::const_iterator held, Offset end) {
   const Member member = held->second.member;
   DeliveryRange run{held->first, held->first};
-  for (auto slot = slots_.find(run.begin); held != locks_.end() && held->first == run.end &&
+  std::vector<uint64_t> keys;
+  for (auto slot = slots_.from(run.begin); held != locks_.all().end() && held->first == run.end &&
                                            run.end < end && held->second.member == member;
        run.end = run.end.plus(1)) {
-    held = locks_.erase(held);
-    remove(slot++);
+    if (slot->second.record.key != 0) keys.push_back(slot->second.record.key);
+    held = locks_.end(held);
+    slot = remove(slot);
   }
-  change(run);
-  endings_.accepted += run.end.value - run.begin.value;
-  return held;
+  basis_.state.change(run);
+  endings_.accepted += run.jobs();
+  for (const uint64_t key : keys) settle(key);
 }
 
-void DeliveryWindow::remove(Slots::iterator slot) {
-  const QueuedRecord record = slot->second.record;
-  const bool had_turn = slot->second.has_turn;
-  slots_.erase(slot);
-  if (record.key != 0) leave_key(record.key, record.offset, had_turn);
+JobSlots::Map::iterator DeliveryWindow::remove(JobSlots::Map::iterator slot) {
+  if (const uint64_t key = slot->second.record.key; key != 0) order_.remove(key, slot->first);
+  return slots_.remove(slot);
 }
 
-void DeliveryWindow::end_unloaded_turns(Offset begin, Offset end) {
-  for (auto at = unloaded_turns_.lower_bound(begin); at != unloaded_turns_.end() && at->first < end;
-       at = unloaded_turns_.erase(at))
-    leave_key(at->second, at->first, true);
+void DeliveryWindow::settle(uint64_t key) {
+  if (key == 0) return;
+  const std::vector<Offset> behind = order_.settle(key);
+  for (const Offset offset : behind) page_out(slots_.at(offset));
+  if (!behind.empty()) order_.settle(key);
 }
 
-// The turn goes to the key's oldest slot. That may be a revived job, which had to wait for this
-// one.
-void DeliveryWindow::leave_key(uint64_t key, Offset offset, bool had_turn) {
-  by_key_.erase({key, offset});
-  const auto next = by_key_.lower_bound({key, {}});
-  if (next == by_key_.end() || next->first != key) {
-    if (const ParkedKey* parked = state_.keys.find(key)) idle_keys_.emplace(parked->begin, key);
-  } else if (had_turn) {
-    Slot& successor = slots_.at(next->second);
-    successor.has_turn = true;
-    if (successor.place == Place::kBehindKey) enqueue(successor);
-  }
+void DeliveryWindow::wait_again(JobSlot& slot) {
+  locks_.end(slot);
+  slots_.enqueue(slot);
+  settle(slot.record.key);
 }
 
-void DeliveryWindow::retry(Slots::iterator slot, int64_t max_delay_ms,
+void DeliveryWindow::retry(JobSlot& slot, int64_t max_delay_ms,
                            std::optional<uint64_t> own_delay_ms) {
-  Slot& failed = slot->second;
-  if (failed.failures() >= rule_.delivery_limit)
-    return give_up(slot, DeliveryRange::Status::kExhausted);
+  if (slot.is_cancelled) return finish(slot);
+  if (slot.failures() >= rule().delivery_limit) return give_up(slot, Status::kExhausted);
   const int64_t delay_ms =
       own_delay_ms ? static_cast<int64_t>(std::min(*own_delay_ms, wire::kMaxReleaseDelayMs))
-                   : std::min(rule_.retry_delay_ms(failed.failures()), max_delay_ms);
-  failed.has_own_delay = own_delay_ms.has_value();
-  failed.own_delay_bits = static_cast<uint8_t>(std::bit_width(static_cast<uint64_t>(delay_ms)));
-  failed.retry_at = time_.now.plus_ms(delay_ms);
-  store(failed, DeliveryRange::Status::kRetry,
-        delay_ms == 0 ? 0 : std::max<int64_t>(time_.wall_ms + delay_ms, 0));
-  enqueue(failed);
+                   : std::min(rule().retry_delay_ms(slot.failures()), max_delay_ms);
+  slot.has_own_delay = own_delay_ms.has_value();
+  slot.delay_bits = static_cast<uint8_t>(std::bit_width(static_cast<uint64_t>(delay_ms)));
+  slot.retry_at = basis_.time.now.plus_ms(delay_ms);
+  basis_.state.change(slot.row(
+      Status::kRetry, delay_ms == 0 ? 0 : std::max<int64_t>(basis_.time.wall_ms + delay_ms, 0)));
+  wait_again(slot);
 }
 
 // A worker can vanish for any of its jobs, or for none. So only an isolated job gets the blame.
-void DeliveryWindow::abandon(Slots::iterator slot, Lock held, bool has_expired) {
-  Slot& job = slot->second;
-  if (is_mutant(Mutant::kQueueCountsDeliveries)) return retry(slot, 0);
-  const bool counts_failures = rule_.counts_failures;
-  if (has_expired && rule_.accepts_late) {
+void DeliveryWindow::abandon(Offset offset, bool has_expired) {
+  JobSlot& job = slots_.at(offset);
+  const JobLock held = locks_.all().at(offset);
+  if (is_mutant(Mutant::kQueueCountsDeliveries)) return retry(job, 0);
+  const bool counts_failures = rule().counts_failures;
+  if (has_expired) job.may_have_started = true;
+  if (has_expired && rule().accepts_late) {
     job.late_holder = held.member;
     has_late_holders_ = true;
   }
@@ -242,35 +164,31 @@ void DeliveryWindow::abandon(Slots::iterator slot, Lock held, bool has_expired) 
   job.was_excused = counts_failures && !held.is_isolated && job.failures() > 0;
   if (job.was_excused) ++job.excused;
   // The backoff is for dependencies that are down. A job that kills workers should end sooner.
-  if (counts_failures) return retry(slot, job.was_excused ? 0 : rule_.lock_ms);
+  if (counts_failures) return retry(job, job.was_excused ? 0 : rule().lock_ms);
   if (has_expired && held.is_inherited && job.failures() > 0) --job.deliveries;
-  retry(slot, has_expired ? INT64_MAX : 0);
+  retry(job, has_expired ? INT64_MAX : 0);
 }
 
-void DeliveryWindow::give_up(Slots::iterator slot, DeliveryRange::Status why) {
-  const Offset offset = slot->first;
-  leave_place(slot->second);
-  slot->second.place = Place::kDying;
-  dying_.insert(offset);
-  if (why != DeliveryRange::Status::kRejected) ++endings_.failed;
-  if (rule_.dead_letter_topic.empty()) return mark_dead(offset);
-  store(slot->second, why);
+void DeliveryWindow::give_up(JobSlot& slot, Status why) {
+  locks_.end(slot);
+  slots_.move(slot, JobSlot::Place::kDying);
+  if (why != Status::kRejected) ++endings_.failed;
+  if (rule().dead_letter_topic.empty()) return mark_dead(slot.record.offset);
+  basis_.state.change(slot.row(why));
 }
 
-bool DeliveryWindow::can_keep_dead() const {
-  return state_.dead_jobs.ranges().size() < limits_.dead_ranges;
-}
-
-void DeliveryWindow::mark_dead(Offset offset, bool is_kept) {
-  if (!dying_.contains(offset)) return;
-  ++state_.dead;
+void DeliveryWindow::mark_dead(Offset offset) {
+  if (!slots_.dying().contains(offset)) return;
+  const JobSlot dead = slots_.at(offset);
+  ++basis_.state.dead;
   discard(offset);
-  if (!is_kept || is_mutant(Mutant::kQueueForgetsDeadJobs)) return;
-  DeadJobs& dead = state_.dead_jobs;
-  dead.add({offset, offset.plus(1)});
-  if (rule_.dead_letter_topic.empty() && limits_.retention_ms > 0) hold_dead(offset);
-  while (rule_.dead_letter_topic.empty() && dead.ranges().size() > limits_.dead_ranges)
-    state_.forgotten += length_of(dead.remove(dead.ranges().front()).front());
+  if (dead.is_cancelled || is_mutant(Mutant::kQueueForgetsDeadJobs)) return;
+  basis_.state.dead_jobs.put({.begin = offset,
+                              .end = offset.plus(1),
+                              .status = Status::kRetry,
+                              .is_made_due = dead.is_made_due,
+                              .priority = dead.record.priority});
+  if (rule().dead_letter_topic.empty() && basis_.limits.retention_ms > 0) hold_dead(offset);
 }
 
 // A job that has outlived its retention would otherwise be deleted as it dies. It gets between half
@@ -278,12 +196,14 @@ void DeliveryWindow::mark_dead(Offset offset, bool is_kept) {
 void DeliveryWindow::hold_dead(Offset offset) {
   constexpr size_t kMaxDeadHolds = 4;
   constexpr int64_t kLongestPeriodMs = int64_t{365} * 86'400'000;
-  const int64_t period_ms = std::clamp<int64_t>(limits_.retention_ms / 2, 1, kLongestPeriodMs);
+  const QueueTime& time = basis_.time;
+  const int64_t period_ms =
+      std::clamp<int64_t>(basis_.limits.retention_ms / 2, 1, kLongestPeriodMs);
   const int64_t until_ms =
-      (std::max<int64_t>(time_.wall_ms + time_.append_ahead_ms, 0) / period_ms + 2) * period_ms;
-  std::vector<DeadHold>& holds = state_.dead_holds;
-  std::erase_if(holds, [this](const DeadHold& one) {
-    return time_.is_confirmed && one.until_ms <= time_.wall_ms - time_.expiry_behind_ms;
+      (std::max<int64_t>(time.wall_ms + time.append_ahead_ms, 0) / period_ms + 2) * period_ms;
+  std::vector<DeadHold>& holds = basis_.state.dead_holds;
+  std::erase_if(holds, [&](const DeadHold& one) {
+    return time.is_confirmed && one.until_ms <= time.wall_ms - time.expiry_behind_ms;
   });
   if (holds.empty() || (holds.back().until_ms != until_ms && holds.size() < kMaxDeadHolds))
     return holds.push_back({offset, until_ms});
@@ -291,69 +211,76 @@ void DeliveryWindow::hold_dead(Offset offset) {
 }
 
 Offset DeliveryWindow::held_from() const {
-  Offset from = state_.first_unfinished();
-  for (const DeadHold& hold : state_.dead_holds) {
-    if (time_.is_confirmed && hold.until_ms <= time_.wall_ms - time_.expiry_behind_ms) continue;
-    for (const wire::JobRange& first : state_.dead_jobs.within({hold.from, from}, 1))
-      from = first.begin;
+  const QueueTime& time = basis_.time;
+  Offset from = state().first_unfinished();
+  for (const DeadHold& hold : state().dead_holds) {
+    if (time.is_confirmed && hold.until_ms <= time.wall_ms - time.expiry_behind_ms) continue;
+    if (const auto first = hold.from < from ? state().dead_jobs.next(hold.from) : std::nullopt)
+      from = std::min(from, first->begin);
   }
   return from;
 }
 
-bool DeliveryWindow::must_go_alone(Offset offset) const {
-  if (rule_.counts_failures) return false;
-  const Slot& slot = slots_.at(offset);
-  return slot.abandons > 0 && slot.failures() + 1U >= rule_.delivery_limit;
+PriorityShares::HasJobs DeliveryWindow::priorities_with_jobs(Offset begin) const {
+  PriorityShares::HasJobs has_jobs{};
+  const auto read = rule().has_priorities ? next_read(begin, {}) : std::nullopt;
+  for (uint8_t priority = 0; priority < wire::kPriorities; ++priority) {
+    const std::set<Offset>& available = slots_.available(priority);
+    has_jobs[priority] = (!available.empty() && *available.rbegin() >= begin) ||
+                         (read && read->purpose == Read::For::kPaged && slots_.free() > 0 &&
+                          next_due(priority, begin));
+  }
+  return has_jobs;
 }
 
-bool DeliveryWindow::is_doubtful(Offset offset) const {
-  const DeliveryRange* known = rule_.counts_failures ? state_.find(offset) : nullptr;
-  return known != nullptr && known->abandons + 1 == kSuspectAbandons;
+bool DeliveryWindow::must_go_alone(const JobSlot& slot) const {
+  return !rule().counts_failures && slot.abandons > 0 &&
+         slot.failures() + 1U >= rule().delivery_limit;
+}
+
+bool DeliveryWindow::is_doubtful(const JobSlot& slot) const {
+  return rule().counts_failures && slot.abandons + 1 == JobSlots::kSuspectAbandons;
 }
 
 int64_t DeliveryWindow::isolation_ms(Offset offset) const {
   constexpr int64_t kFirstIsolationMs = 10'000;
-  return kFirstIsolationMs << std::clamp(slots_.at(offset).abandons - kSuspectAbandons, 0, 16);
-}
-
-void DeliveryWindow::start_lock(Slot& slot, const Lock& lock) {
-  leave_place(slot);
-  slot.place = Place::kLocked;
-  slot.late_holder = 0;
-  locks_.emplace_hint(locks_.end(), slot.record.offset, lock);
-  first_expiry_ = std::min({first_expiry_, lock.expires, lock.stored_at});
+  return kFirstIsolationMs << std::clamp(slots_.at(offset).abandons - JobSlots::kSuspectAbandons, 0,
+                                         16);
 }
 
 uint16_t DeliveryWindow::lock(Offset offset, Member member, bool outlives_leader) {
   constexpr uint16_t kMaxDeliveries = 30'000;  // Kafka's field has 15 bits
-  Slot& slot = slots_.at(offset);
-  CHECK(slot.place == Place::kAvailable || slot.place == Place::kSuspect);
-  start_lock(slot, {member, time_.now.plus_ms(rule_.lock_ms),
-                    outlives_leader ? time_.now.plus_ms(kStoreLockAfterMs) : Time{INT64_MAX}, false,
-                    slot.place == Place::kSuspect});
+  JobSlot& slot = slots_.at(offset);
+  CHECK(slot.place == JobSlot::Place::kAvailable || slot.place == JobSlot::Place::kSuspect);
+  JobLock lock = locks_.fresh(member, outlives_leader);
+  lock.is_isolated = slot.place == JobSlot::Place::kSuspect;
+  locks_.start(slot, lock);
   if (slot.deliveries < kMaxDeliveries || slot.excused == 0) return ++slot.deliveries;
   --slot.excused;
   return slot.deliveries;
 }
 
-bool DeliveryWindow::holds(Member member, Offset offset) const {
-  const auto held = locks_.find(offset);
-  return held != locks_.end() && held->second.member == member;
-}
-
-bool DeliveryWindow::holds_any(Member member) const {
-  return std::ranges::any_of(locks_, [&](const auto& one) { return one.second.member == member; });
-}
-
 void DeliveryWindow::unlock(const wire::AcquiredRange& range, Member member) {
   for (Offset at = range.first; at < range.first.plus(range.count); at = at.plus(1)) {
-    if (!holds(member, at)) continue;
-    Slot& slot = slots_.at(at);
+    if (!locks_.holds(member, at)) continue;
+    JobSlot& slot = slots_.at(at);
     if (slot.deliveries != range.deliveries) continue;
+    if (slot.is_cancelled) {
+      finish(slot);
+      continue;
+    }
     --slot.deliveries;
-    if (state_.find(at)) store(slot, DeliveryRange::Status::kRetry);
-    enqueue(slot);
+    if (state().find(at) != nullptr) basis_.state.change(slot.row(Status::kRetry));
+    wait_again(slot);
   }
+}
+
+void DeliveryWindow::defer(Offset offset, int64_t ms) {
+  JobSlot& slot = slots_.at(offset);
+  slot.retry_at = basis_.time.now.plus_ms(ms);
+  slot.has_own_delay = false;
+  slot.delay_bits = static_cast<uint8_t>(std::bit_width(static_cast<uint64_t>(ms)));
+  slots_.enqueue(slot);
 }
 
 bool DeliveryWindow::reclaim(const std::vector<wire::Acknowledgement>& all, Member member) {
@@ -363,14 +290,14 @@ bool DeliveryWindow::reclaim(const std::vector<wire::Acknowledgement>& all, Memb
   for (const auto& [first, count, kind, delay_ms] : all) {
     if (first < end || first.value > INT64_MAX) break;  // acknowledge() refuses it
     end = first.plus(count);
-    for (auto at = slots_.lower_bound(first); at != slots_.end() && at->first < end; ++at) {
-      Slot& slot = at->second;
-      if (slot.late_holder != member || slot.place == Place::kDying) continue;
+    for (auto at = slots_.from(first); at != slots_.all().end() && at->first < end; ++at) {
+      JobSlot& slot = at->second;
+      if (slot.late_holder != member || slot.is_running()) continue;
       if (slot.was_excused) --slot.excused;
       if (slot.abandons > 0) --slot.abandons;
-      start_lock(slot,
-                 {member, time_.now.plus_ms(rule_.lock_ms), time_.now.plus_ms(kStoreLockAfterMs),
-                  false, rule_.counts_failures && !slot.was_excused});
+      JobLock lock = locks_.fresh(member, true);
+      lock.is_isolated = rule().counts_failures && !slot.was_excused;
+      locks_.start(slot, lock);
       has_any = true;
     }
   }
@@ -383,25 +310,17 @@ Result<std::vector<wire::Acknowledgement>> DeliveryWindow::find_unheld(
   using Kind = wire::Acknowledgement::Kind;
   std::vector<wire::Acknowledgement> unheld;
   Offset end;
-  for (const auto& [first, count, kind, delay_ms] : all) {
-    if (count == 0 || first < end || first.value > INT64_MAX)
+  for (const wire::Acknowledgement& one : all) {
+    if (one.count == 0 || one.first < end || one.first.value > INT64_MAX)
       return Error{Code::kInvalidArgument, "acknowledgements must ascend and must not overlap"};
-    if (kind == Kind::kRenew && !rule_.may_renew)
+    if (one.kind == Kind::kRenew && !rule().may_renew)
       return Error{Code::kUnsupported, "share.renew.acknowledge.enable is false"};
-    end = first.plus(count);
-    if (kind == Kind::kGap) continue;
-    if (!unloaded_.urgent().empty() && *unloaded_.urgent().begin() < end &&
-        unloaded_.overlaps(first, end))
+    end = one.first.plus(one.count);
+    if (one.kind == Kind::kGap) continue;
+    if (const auto next = inherited_.lower_bound(end);
+        next != inherited_.begin() && std::prev(next)->second.end > one.first)
       return Error{Code::kBusy, "the new leader is reading the queue's locked records: retry"};
-    Offset at = std::max(first, log_start_);
-    for (auto held = locks_.lower_bound(at); at < end; ++held) {
-      const bool is_past = held == locks_.end() || held->first >= end;
-      if (!is_past && held->second.member != member) continue;
-      const Offset next = is_past ? end : held->first;
-      if (at < next) unheld.push_back({at, static_cast<uint32_t>(next.value - at.value), kind});
-      if (is_past) break;
-      at = next.plus(1);
-    }
+    locks_.add_unheld(one, log_start_, member, unheld);
   }
   return unheld;
 }
@@ -409,6 +328,15 @@ Result<std::vector<wire::Acknowledgement>> DeliveryWindow::find_unheld(
 Error DeliveryWindow::lacks_lock(Offset offset) {
   return {Code::kConflict, "this member does not hold offset " + std::to_string(offset.value) +
                                ": its lock has expired, or the leader has changed"};
+}
+
+// A gap counts as a release: the record exists, so its client has failed to read it.
+void DeliveryWindow::release(JobSlot& slot, const wire::Acknowledgement& how) {
+  using Kind = wire::Acknowledgement::Kind;
+  if (rule().counts_failures) slot.abandons = 0;
+  if (how.kind == Kind::kPostpone && slot.failures() > 0) ++slot.excused;
+  slot.may_have_started = false;
+  retry(slot, INT64_MAX, how.kind == Kind::kGap ? std::nullopt : how.delay_ms);
 }
 
 Result<void> DeliveryWindow::acknowledge(const std::vector<wire::Acknowledgement>& all,
@@ -421,24 +349,24 @@ Result<void> DeliveryWindow::acknowledge(const std::vector<wire::Acknowledgement
   } else if (!missing.empty()) {
     return lacks_lock(missing.front().first);
   }
-  for (const auto& [first, count, kind, delay_ms] : all) {
-    auto next = locks_.lower_bound(first);
-    while (next != locks_.end() && next->first < first.plus(count)) {
+  const JobLocks::Map& locks = locks_.all();
+  for (const wire::Acknowledgement& one : all) {
+    const Offset end = one.first.plus(one.count);
+    for (auto next = locks.lower_bound(one.first); next != locks.end() && next->first < end;) {
       const auto [offset, held] = *next++;
       if (held.member != member) continue;
-      if (kind == Kind::kRenew) {
-        start_lock(slots_.at(offset), {member, time_.now.plus_ms(rule_.lock_ms), held.stored_at,
-                                       false, held.is_isolated});
-      } else if (kind == Kind::kAccept) {
-        next = accept_run(std::prev(next), first.plus(count));
-      } else if (kind == Kind::kReject) {
-        give_up(slots_.find(offset), DeliveryRange::Status::kRejected);
-      } else if (kind == Kind::kRelease && leaves && rule_.counts_failures) {
-        abandon(slots_.find(offset), held, false);
-      } else {  // also a gap: the record exists, so its client has failed to read it
-        const auto slot = slots_.find(offset);
-        if (rule_.counts_failures) slot->second.abandons = 0;
-        retry(slot, INT64_MAX, kind == Kind::kRelease ? delay_ms : std::nullopt);
+      if (one.kind == Kind::kAccept) {
+        accept_run(std::prev(next), end);
+        next = locks.upper_bound(offset);
+      } else if (one.kind == Kind::kRenew) {
+        locks_.start(slots_.at(offset), {member, locks_.fresh(member, false).expires,
+                                         held.stored_at, false, held.is_isolated});
+      } else if (one.kind == Kind::kReject) {
+        give_up(slots_.at(offset), Status::kRejected);
+      } else if (one.kind == Kind::kRelease && leaves && rule().counts_failures) {
+        abandon(offset, false);
+      } else {
+        release(slots_.at(offset), one);
       }
     }
   }
@@ -446,19 +374,15 @@ Result<void> DeliveryWindow::acknowledge(const std::vector<wire::Acknowledgement
 }
 
 void DeliveryWindow::release_all(Member member) {
-  for (auto next = locks_.begin(); next != locks_.end();) {
-    const auto [offset, held] = *next++;
-    if (held.member == member) abandon(slots_.find(offset), held, false);
-  }
+  for (const Offset offset : locks_.held_by(member)) abandon(offset, false);
 }
 
 bool DeliveryWindow::release_inherited(Member member) {
-  if (inheritors_.erase(member) == 0) return false;
-  for (auto next = locks_.begin(); next != locks_.end();) {
-    const auto [offset, held] = *next++;
-    if (held.member != member || !held.is_inherited) continue;
-    const auto slot = slots_.find(offset);
-    if (slot->second.failures() > 0) ++slot->second.excused;
+  if (!locks_.take_inheritor(member)) return false;
+  for (const Offset offset : locks_.held_by(member)) {
+    if (!locks_.all().at(offset).is_inherited) continue;
+    JobSlot& slot = slots_.at(offset);
+    if (slot.failures() > 0) ++slot.excused;
     retry(slot, 0);
   }
   return true;

@@ -1,142 +1,117 @@
 // DeliveryWindow: a leader's view of the unfinished records of one queue in one partition.
-// Pure, apart from its JobIndex.
+// Pure, apart from its JobIndex and its PageCache.
 #pragma once
 
-#include <map>
-#include <optional>
-#include <set>
-#include <vector>
-
-#include "base/env.h"
-#include "broker/common/queue_settings.h"
-#include "broker/queue/delivery_state.h"
-#include "broker/queue/job_index.h"
-#include "broker/queue/unloaded_jobs.h"
+#include "broker/queue/job_locks.h"
+#include "broker/queue/key_order.h"
+#include "broker/queue/parked_jobs.h"
+#include "broker/queue/priority_shares.h"
 
 namespace strandlog::broker {
 
-struct QueueTime {
-  Time now;
-  int64_t wall_ms = 0;
-  bool is_confirmed = true;  ///< otherwise no not-before time passes
-  int64_t expiry_behind_ms = 0, append_ahead_ms = 0;  ///< of `wall_ms`; see Turn
-};
-
-/// Below cursor(), every offset is done, has a slot here, is parked in the state, or is unloaded.
-/// Only jobs with a slot can be delivered. So memory depends neither on the backlog nor on the jobs
-/// that are not due. A new leader starts with the stored state and no slots.
+/// Below cursor(), every offset is done, has a slot, is in a page, is parked, or is inherited. Only
+/// jobs with a slot can be delivered. So memory depends neither on the backlog nor on the jobs that
+/// are not due. A new leader starts with the stored state and no slots.
 ///
-/// Changes take effect at once. The caller must commit them before it tells a client of anything.
+/// It moves jobs between its parts, each of which keeps its own indexes. Changes take effect at
+/// once. The caller must commit them before it tells a client of anything.
 class DeliveryWindow {
  public:
-  using Member = uint64_t;
-  /// Most jobs end sooner, and their locks never reach the log.
-  static constexpr int64_t kStoreLockAfterMs = 100;
-  /// So many deliveries in a row without an acknowledgement make a job a suspect.
-  static constexpr uint8_t kSuspectAbandons = 3;
-
-  struct Limits {
-    size_t slots = SIZE_MAX;
-    size_t ranges = SIZE_MAX;  ///< with so many in the state, it takes no further jobs
-    size_t dead_ranges = SIZE_MAX;
-    size_t demand = SIZE_MAX;        ///< it reads until more jobs than this are available
-    int64_t retention_ms = -1;       ///< of the topic
-    size_t due_jobs = SIZE_MAX;      ///< it releases no more while so many wait for workers
-    size_t unsaved_jobs = SIZE_MAX;  ///< in the index
-    uint64_t max_unpacked_bytes = 0;
-  };
+  using Member = QueueMemberHash;
   /// Where the window wants records from.
   struct Read {
-    enum class For : uint8_t { kUnloaded, kKey, kCursor };
+    enum class For : uint8_t { kInherited, kPaged, kKey, kCursor };
     For purpose = For::kCursor;
     Offset from;
+    uint8_t priority = wire::kDefaultPriority;  ///< with kPaged
   };
+  /// The offset of the record that this one replaces. After an error, the window stops before it.
+  using FindReplaced = std::function<Result<std::optional<Offset>>(const QueuedRecord&)>;
 
-  DeliveryWindow(DeliveryState state, QueueRule rule, const QueueTime& time);
+  /// An earlier leader may have delivered the jobs below `inherited_end`.
+  DeliveryWindow(DeliveryState state, QueueRule rule, const QueueTime& time,
+                 Offset inherited_end = {});
+  DeliveryWindow(const DeliveryWindow&) = delete;
+  DeliveryWindow& operator=(const DeliveryWindow&) = delete;
+  ~DeliveryWindow() = default;
 
-  const QueueRule& rule() const { return rule_; }
-  /// If the order or the isolation changes, it calls rewind().
+  const QueueRule& rule() const { return basis_.rule; }
+  const DeliveryState& state() const { return basis_.state; }
+  /// For storing it.
+  DeliveryState& stored_state() { return basis_.state; }
+  const JobSlots& slots() const { return slots_; }
+  const JobLocks& locks() const { return locks_; }
+  KeyOrder& key_order() { return order_; }
+  const KeyOrder& key_order() const { return order_; }
+  const ParkedJobs& parked() const { return parked_; }
+
+  /// If the order, the priorities or the isolation change, it calls rewind().
   void set_rule(QueueRule rule);
-  void set_limits(const Limits& limits);
+  void set_limits(const WindowLimits& limits);
   /// Forgets all that is not in state(), as a new leader would.
   void rewind();
   /// Ends the locks and delays whose time has come. The other calls use this time too.
   void set_time(const QueueTime& time);
   Time next_deadline() const;
+  /// Without it, the window is that of a link's copy, and reads only as far as it must.
+  void use_index(JobIndex& index) { parked_.use_index(index, cursor_); }
+  void follow_compaction(Offset end) { parked_.follow_compaction(end); }
+  /// Describes the first one that does not hold. It reads all pages.
+  std::optional<std::string> find_broken_invariant() const;
 
   // ---- reading the log: delivery_window_reads.cc
   Offset cursor() const { return cursor_; }
-  /// Nothing if it has enough, or wants no offset in [begin, end).
+  /// Nothing if it has enough, or wants no offset from `begin` on. The cursor stays below `end`.
   std::optional<Read> next_read(Offset begin, Offset end) const;
+  /// For kInherited and kPaged: where the next read of that kind would begin.
+  std::optional<Offset> following(const Read& read) const;
   /// Requires the result of next_read(), and a run from there. Returns how many records it has
   /// looked at.
-  size_t feed(const Read& read, const RecordRun& run);
+  size_t feed(const Read& read, const RecordRun& run, const FindReplaced& find_replaced = {});
   /// Whether records in this range may be read or delivered again.
   bool needs(Offset begin, Offset end) const;
+  /// It reads to the end of the log, however many jobs are available.
+  bool reads_ahead() const;
   /// A limit or a growth keeps it from records below `end` although it has nothing to deliver.
   bool is_stalled(Offset end) const;
-  /// The log no longer has this record, which has a slot.
-  void discard(Offset offset) { finish(slots_.find(offset)); }
-  /// The log now begins at `start`. Returns the number of unfinished offsets below it.
-  uint64_t drop_below(Offset start);
-  size_t size() const { return slots_.size(); }
-
-  // ---- the schedule: delivery_window_schedule.cc
-  /// It takes over the jobs of stored spans. A link's copy has no index: it neither parks nor
-  /// releases jobs, and does not read past a stored schedule.
-  void use_index(JobIndex& index);
-  bool has_parked_jobs() const {
-    return !state_.schedule.is_empty() || !state_.active_spans().empty();
-  }
-  /// Gives slots to jobs that are due. True if it has more to do at once.
-  bool release_due();
-  /// The log is compacted up to there.
-  void follow_compaction(Offset end);
-  /// Released jobs whose records are not in memory. They hold up only their keys.
-  const std::set<Offset>& unread() const { return unread_; }
-  /// Due jobs that are still parked.
-  uint64_t overdue_jobs() const { return has_complete_index() ? index_->due_jobs() : 0; }
-  bool has_unread(Offset begin, Offset end) const;
-  uint32_t bytes_of(Offset offset) const { return slots_.at(offset).record.bytes; }
   /// The records in this range are in memory.
   void mark_read(Offset begin, Offset end);
-  bool was_parked(Offset offset) const { return slots_.at(offset).was_parked; }
-  /// Requires an available job that was_parked().
+  /// Requires an available job that was parked.
   void mark_unread(Offset offset);
-  const UnloadedJobs& unloaded() const { return unloaded_; }
 
-  // ---- the order of keys when partitions are added: delivery_window_reads.cc
-  /// Jobs from `end` on wait until end_growth(), if the topic has grown.
-  void follow_growth(uint32_t partitions, Offset end);
-  /// The most partitions for which no earlier job is left here, apart from scheduled ones.
-  uint32_t ordered_partitions() const;
-  /// Requires a growth, which every partition has finished.
-  void end_growth();
+  // ---- jobs without a slot: delivery_window_pages.cc
+  /// Gives slots to jobs that are due, and revises pages. True if it has more to do at once.
+  bool work_on_pages();
+  /// The log now begins at `start`. Returns the number of unfinished offsets that it has ended.
+  uint64_t drop_below(Offset start);
 
-  // ---- workers
-  /// Without the suspects.
-  const std::set<Offset>& available() const { return available_; }
-  /// They may be what kills workers, so each goes alone to a member that holds nothing.
-  const std::set<Offset>& suspects() const { return suspects_; }
-  bool may_lock() const { return !available_.empty() && has_free_lock(); }
-  bool may_lock_suspect() const { return !suspects_.empty() && has_free_lock(); }
+  // ---- workers: delivery_window.cc
+  bool may_lock() const { return slots_.has_available() && has_free_lock(); }
+  bool may_lock_suspect() const { return !slots_.suspects().empty() && has_free_lock(); }
+  /// No job can be locked while it is held.
+  void hold(bool is_held) { is_held_ = is_held; }
+  bool is_held() const { return is_held_; }
+  /// The priorities that have a job which is available, or will be after a read from `begin` on.
+  PriorityShares::HasJobs priorities_with_jobs(Offset begin) const;
+  PriorityShares& shares() { return shares_; }
   /// For a queue that counts deliveries: its worker has vanished, and the next delivery is the
   /// last.
-  bool must_go_alone(Offset offset) const;
+  bool must_go_alone(const JobSlot& slot) const;
   /// It is one abandoned delivery short of a suspect.
-  bool is_doubtful(Offset offset) const;
+  bool is_doubtful(const JobSlot& slot) const;
   /// How long a worker may be kept from other jobs for this suspect. It doubles with each crash.
   int64_t isolation_ms(Offset offset) const;
   /// Its worker gets other jobs too, so the locked suspect is not blamed if that worker vanishes.
-  void end_isolation(Offset offset) { locks_.at(offset).is_isolated = false; }
-  /// Requires an available record or a suspect. Returns its delivery count. A lock that
-  /// `outlives_leader` is stored within kStoreLockAfterMs.
+  void end_isolation(Offset offset) { locks_.end_isolation(offset); }
+  /// Requires an available record or a suspect. Returns its delivery count.
   uint16_t lock(Offset offset, Member member, bool outlives_leader = false);
   void store_locks_now();
-  bool holds(Member member, Offset offset) const;
-  bool holds_any(Member member) const;
   /// Takes back a lock that the member was never told of.
   void unlock(const wire::AcquiredRange& range, Member member);
+  /// Ends a job with a slot, whose record is gone or replaced.
+  void discard(Offset offset) { finish(slots_.at(offset)); }
+  /// An available job or a suspect waits for a moment. That is not stored.
+  void defer(Offset offset, int64_t ms);
   /// Gives the member those of its expired locks again that nobody has taken. True if it had any.
   bool reclaim(const std::vector<wire::Acknowledgement>& all, Member member);
   /// Changes nothing after an error: kInvalidArgument, kConflict if the member lacks a lock, or
@@ -154,12 +129,9 @@ class DeliveryWindow {
   /// False if it had none.
   bool release_inherited(Member member);
 
-  // ---- dead jobs
-  const std::set<Offset>& dying() const { return dying_; }
-  /// Otherwise only its dead letter can bring the next dead job back.
-  bool can_keep_dead() const;
+  // ---- dead jobs: delivery_window.cc
   /// Does nothing unless the record is dying.
-  void mark_dead(Offset offset, bool is_kept = true);
+  void mark_dead(Offset offset);
   /// The first offset that must not expire by age: an unfinished job, or one that died recently.
   Offset held_from() const;
   struct Endings {
@@ -169,165 +141,122 @@ class DeliveryWindow {
   /// Since the last call.
   Endings take_endings() { return std::exchange(endings_, {}); }
 
-  // ---- operators: delivery_window_admin.cc. Those that change jobs return their number.
+  // ---- operators: delivery_window_admin.cc
   QueueCounts counts(Offset log_end) const;
   /// The first `limit` entries from `from` on.
   std::vector<wire::ListedJobs> list(Offset from, Offset log_end,
-                                     std::optional<wire::ListedJobs::State> state,
+                                     std::optional<wire::ListedJobs::State> wanted,
                                      size_t limit) const;
-  /// Requires that the log has these offsets.
+  /// It reads ahead, also without workers. True once it knows the delays of the jobs below `end`.
+  bool read_to(Offset end);
+  /// A job is delayed for much longer than the queue's own retries.
+  bool has_distant_job() const;
+  /// Requires that the log has these offsets. Returns the number of jobs.
   uint64_t revive(wire::JobRange range);
-  /// It also clears the count of forgotten jobs.
-  uint64_t forget_dead(const std::vector<wire::JobRange>& ranges);
+  /// The same. It also clears the count of forgotten jobs.
+  uint64_t forget_dead(wire::JobRange range);
   /// Ends the jobs below `end` that are neither locked nor dying.
   void purge(Offset end);
-
-  // ---- storing
-  const DeliveryState& state() const { return state_; }
-  /// Only a whole update stores it.
-  void set_origin(const QueueOrigin& origin) { state_.origin = origin; }
-  bool has_changes() const { return !changes_.empty() || has_new_counts_ || state_.has_changes(); }
-  /// Since forget_changes().
-  QueueUpdate changes(const std::string& queue, Index id) const;
-  void forget_changes();
+  /// How far the search for one job has come.
+  struct JobSearch {
+    std::optional<ScheduledJob> withdrawing = {};
+    Offset from = {};
+  };
+  /// These require a paged state. Nothing until the window has read as far as the job: then call
+  /// them again, with the same search.
+  std::optional<wire::FoundJob> cancel(Offset offset, JobSearch& search);
+  std::optional<wire::FoundJob> make_due(Offset offset, JobSearch& search);
 
  private:
-  enum class Place : uint8_t {
-    kBehindKey,
-    kScheduled,
-    kRetrying,
-    kUnread,
-    kAvailable,
-    kSuspect,
-    kLocked,
-    kDying
-  };
-  struct Slot {
-    QueuedRecord record;
-    Time retry_at = {};
-    Member late_holder = 0;  ///< its lock has expired, and nobody has got the job since
-    uint16_t deliveries = 0;
-    uint16_t excused = 0;
-    uint8_t abandons = 0;
-    Place place = Place::kBehindKey;
-    bool has_turn = true;  ///< one slot of each key has it
-    bool was_excused = false;
-    bool has_own_delay = false;
-    uint8_t own_delay_bits = 0;
-    bool was_parked = false;  ///< in the schedule
-    bool is_unread = false;
+  using Status = DeliveryRange::Status;
 
-    uint16_t failures() const { return deliveries - excused; }
-  };
-  struct Lock {
-    Member member = 0;
-    Time expires;
-    Time stored_at;             ///< never, once it is stored
-    bool is_inherited = false;  ///< and not renewed, so the member may never have got the record
-    bool is_isolated = false;
-  };
-  using Locks = std::map<Offset, Lock>;
-  using Slots = std::map<Offset, Slot>;
-
-  bool has_free_lock() const { return locks_.size() < rule_.max_locks && !rule_.is_paused; }
-  void change(const DeliveryRange& range);
-  void store(const Slot& slot, DeliveryRange::Status status, int64_t retry_at_ms = 0,
-             Member member = 0);
-  /// Takes the slot out of the index of its place.
-  void leave_place(Slot& slot);
-  /// Makes it available, unless its key or a delay holds it back.
-  void enqueue(Slot& slot);
-  void finish(Slots::iterator slot);
-  /// Accepts the adjacent locks of one member from `held` on, below `end`. Returns the next lock.
-  Locks::iterator accept_run(Locks::iterator held, Offset end);
-  /// Requires that it has left its place.
-  void remove(Slots::iterator slot);
-  void leave_key(uint64_t key, Offset offset, bool had_turn);
-  /// For unloaded retries in this range that have ended.
-  void end_unloaded_turns(Offset begin, Offset end);
-  void retry(Slots::iterator slot, int64_t max_delay_ms, std::optional<uint64_t> own_delay_ms = {});
-  void abandon(Slots::iterator slot, Lock held, bool has_expired);
-  void give_up(Slots::iterator slot, DeliveryRange::Status why);
-  void hold_dead(Offset offset);
-  void start_lock(Slot& slot, const Lock& lock);
+  // delivery_window.cc
+  bool has_free_lock() const { return locks_.has_room() && !is_held_; }
   void check_locks(Time store_until);
+  void finish(JobSlot& slot);
+  /// Accepts the adjacent locks of one member from `held` on, below `end`.
+  void accept_run(JobLocks::Map::const_iterator held, Offset end);
+  /// Its key may need settle() afterwards.
+  JobSlots::Map::iterator remove(JobSlots::Map::iterator slot);
+  void settle(uint64_t key);
+  /// For a job that has stopped running.
+  void wait_again(JobSlot& slot);
+  void retry(JobSlot& slot, int64_t max_delay_ms, std::optional<uint64_t> own_delay_ms = {});
+  void release(JobSlot& slot, const wire::Acknowledgement& how);
+  void abandon(Offset offset, bool has_expired);
+  void give_up(JobSlot& slot, Status why);
+  void hold_dead(Offset offset);
   Result<std::vector<wire::Acknowledgement>> find_unheld(
       const std::vector<wire::Acknowledgement>& all, Member member) const;
 
-  /// Converts a state from below feature level 15.
-  void extend();
-
   // delivery_window_reads.cc
-  size_t free_slots() const;
-  bool wants_jobs(size_t demand) const;
-  Offset readable_end(Offset end) const;
-  bool has_room_for_key(uint64_t key) const;
-  size_t slots_of_key(uint64_t key, size_t limit) const;
-  void put_key(const ParkedKey& parked);
-  /// Gives the record a slot, with what the state knows of it.
-  void load(const QueuedRecord& record, Time retry_at = {}, bool is_unread = false);
-  void unpark(const QueuedRecord& record, bool is_unread = false);
+  bool has_room_for_changes() const;
+  bool has_room_in_state() const;
+  bool wants(uint8_t priority, size_t demand) const;
+  bool wants_cursor() const;
+  bool wants_unread() const;
+  std::optional<Read> next_paged_read(Offset begin) const;
+  std::optional<DeliveryRange> next_due(uint8_t priority, Offset from) const;
   void skip_to(Offset end);
-  /// The next record of the log. False if it must wait for the index.
-  bool add(const QueuedRecord& record);
-  size_t feed_cursor(const RecordRun& run);
-  size_t feed_unloaded(const RecordRun& run);
+  /// The next record of the log. False if it must wait for an index.
+  bool add(const QueuedRecord& record, const FindReplaced& find_replaced);
+  size_t feed_cursor(const RecordRun& run, const FindReplaced& find_replaced);
+  size_t feed_inherited(const RecordRun& run);
+  size_t feed_paged(const RecordRun& run);
   size_t feed_keys(const RecordRun& run);
-  void unload_retries();
 
-  // delivery_window_schedule.cc
-  enum class Parking : uint8_t { kPassed, kParked, kUndecided };
-  int64_t due_until_ms() const { return time_.is_confirmed ? time_.wall_ms : 0; }
-  bool has_complete_index() const {
-    return index_ != nullptr && index_->is_complete(state_.schedule);
-  }
-  /// Keys that are parked from an earlier order keep the schedule ordered until they have drained.
-  bool orders_schedule() const { return rule_.orders_keys || !state_.keys.all().empty(); }
-  bool may_read_past_schedule() const;
-  bool may_have_due_jobs() const;
+  // delivery_window_pages.cc
+  enum class Origin : uint8_t { kCursor, kParkedKey, kSchedule };
+  PagedFacts wanted_facts() const;
+  /// An ordered queue delivers no later job before it knows the keys of these.
+  bool has_unknown_keys() const;
   bool may_release() const;
-  Schedule& edit_schedule();
-  /// Every replica builds its index again.
-  void renew_schedule();
-  void follow_order();
-  void begin_schedule(Offset offset);
-  Parking park(const QueuedRecord& record);
-  void release(const ScheduledJob& job);
-  void sweep();
-  void set_schedule_begin(Offset begin);
-  uint64_t drop_parked_below(Offset start);
-  void purge_schedule();
-  void list_schedule(Offset from, std::optional<wire::ListedJobs::State> state, size_t limit,
-                     std::vector<wire::ListedJobs>& all) const;
+  /// With only the key and the priority that the queue uses.
+  QueuedRecord as_used(QueuedRecord record) const;
+  bool has_room_for(const QueuedRecord& used) const;
+  /// Gives a job that was never delivered a slot, a rule or a row.
+  void admit(const QueuedRecord& record, Origin origin);
+  void unpark(const ScheduledJob& job);
+  /// Whether the ranges and the pages count it as done, as they do a parked job.
+  bool may_be_parked(Offset offset) const;
+  /// For a row with one job, whose record has been read.
+  void take_paged(const QueuedRecord& used, DeliveryRange row, bool is_due);
+  /// Gives the record a slot, with what `known` says of it.
+  void load(const QueuedRecord& used, const DeliveryRange& known, bool is_unread = false);
+  /// For locked or dying jobs whose records are gone. Returns how many have ended.
+  uint64_t end_inherited(const DeliveryRange& range);
+  void page_out(const DeliveryRange& row);
+  void page_out(JobSlot& slot);
+  void page_out_delayed();
+  /// Ends the jobs of the first `limit` rows in the range, and returns their number.
+  uint64_t end_paged(wire::JobRange range, size_t limit);
+  void revise_pages();
 
-  DeliveryState state_;
-  QueueRule rule_;
-  QueueTime time_;
-  Limits limits_;
-  Offset cursor_;
-  Offset log_start_;
-  Slots slots_;
-  UnloadedJobs unloaded_;
-  std::set<std::pair<uint64_t, Offset>> by_key_;  ///< if keys are ordered: their slots and turns
-  std::map<Offset, uint64_t>
-      unloaded_turns_;  ///< the keys of retries that have given up their slots
-  std::set<std::pair<Offset, uint64_t>> idle_keys_;  ///< parked, and without a slot
-  std::set<std::pair<int64_t, Offset>> scheduled_;
-  std::set<std::pair<Time, Offset>> retrying_;
-  std::set<Offset> available_, suspects_, dying_;
-  uint64_t available_bytes_ = 0;
-  Locks locks_;
-  std::set<Member> inheritors_;    ///< members that may have inherited locks
-  bool has_late_holders_ = false;  ///< a lock has expired in this term
-  Time first_expiry_{INT64_MAX};   ///< no lock expires earlier, or is due to be stored
+  // delivery_window_admin.cc
+  /// False until the job, if it is unfinished, has a slot or a row.
+  bool seek(Offset offset, JobSearch& search);
+  bool bring_out(Offset offset, JobSearch& search);
+  wire::FoundJob cancel_found(Offset offset);
+  void cancel_replaced(Offset offset);
+  void list_paged(Offset from, std::optional<wire::ListedJobs::State> wanted, size_t limit,
+                  std::vector<wire::ListedJobs>& all) const;
+
+  WindowBasis basis_;
+  JobSlots slots_{basis_};
+  JobLocks locks_{basis_, slots_};
+  KeyOrder order_{basis_, slots_};
+  ParkedJobs parked_{basis_};
+  PriorityShares shares_;
+  Offset cursor_, log_start_;
+  Offset inherited_end_;
+  /// The stored ranges that are locked or dying, until their records are read. By their beginnings.
+  std::map<Offset, DeliveryRange> inherited_;
+  Offset sought_end_;                    ///< an operator waits for a job below it
+  std::optional<Offset> revising_from_;  ///< the rows from here on may have stale facts or times
+  bool has_late_holders_ = false;        ///< a lock has expired in this term
+  bool is_seeking_ = false;              ///< for that job
+  bool is_held_ = false;
   Endings endings_;
-  JobIndex* index_ = nullptr;
-  std::set<Offset> unread_;
-  size_t due_jobs_ = 0;                 ///< those that were parked, and are unread or available
-  bool has_stale_begin_ = false;        ///< the schedule's first job may have been released
-  std::optional<Time> reorder_behind_;  ///< see Schedule::has_lost_jobs
-  std::vector<DeliveryRange> changes_;
-  bool has_new_counts_ = false;  ///< the state's `forgotten`, `partitions`, `growths` or `schedule`
 };
 
 }  // namespace strandlog::broker

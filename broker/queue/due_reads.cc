@@ -21,10 +21,11 @@ std::set<Offset>::const_iterator read_near_jobs(const DeliveryWindow& window, Re
   const Offset first = *next;
   Offset last = first;
   uint64_t bytes = 0, jobs = 0;
-  for (; next != window.unread().end() && *next < end && bytes < kMaxDueReadBytes &&
+  for (; next != window.slots().unread().end() && *next < end && bytes < kMaxDueReadBytes &&
          !cache.is_reading_due(*next);
        ++next, ++jobs) {
-    const uint64_t size = kEntryHeaderBytes + kBatchHeaderBytes + window.bytes_of(*next);
+    const uint64_t size =
+        kEntryHeaderBytes + kBatchHeaderBytes + window.slots().at(*next).record.bytes;
     const uint64_t between = jobs == 0 ? 0 : next->value - last.value - 1;
     if (between > kMaxBytesBetweenJobs / size) break;
     last = *next;
@@ -34,7 +35,7 @@ std::set<Offset>::const_iterator read_near_jobs(const DeliveryWindow& window, Re
       static_cast<uint32_t>(jobs == 1 ? 1 : std::min<uint64_t>(bytes, kMaxDueReadBytes));
   // In a dense backlog, the rest of the object and the next ones are due too.
   const Schedule& schedule = window.state().schedule;
-  const uint64_t overdue = window.overdue_jobs();
+  const uint64_t overdue = window.parked().overdue_jobs();
   const bool is_dense =
       jobs >= kDenseJobs || 2 * overdue >= schedule.end.value - schedule.begin.value;
   const bool is_backlog = is_remote && is_dense && overdue * bytes >= kBacklogBytes * jobs;
@@ -45,8 +46,8 @@ std::set<Offset>::const_iterator read_near_jobs(const DeliveryWindow& window, Re
 
 void read_unread_jobs(const DeliveryWindow& window, RecordCache& cache, Offset begin, Offset end,
                       bool is_remote) {
-  auto next = window.unread().lower_bound(begin);
-  for (size_t visited = 0; next != window.unread().end() && *next < end &&
+  auto next = window.slots().unread().lower_bound(begin);
+  for (size_t visited = 0; next != window.slots().unread().end() && *next < end &&
                            cache.may_read_due(is_remote, window) && visited < kDueJobsVisited;
        ++visited)
     next = cache.is_reading_due(*next) ? std::next(next)
@@ -54,15 +55,15 @@ void read_unread_jobs(const DeliveryWindow& window, RecordCache& cache, Offset b
 }
 
 /// The window loads them one after another, which would take a download each.
-void prefetch_unloaded_jobs(const DeliveryWindow& window, RecordCache& cache, Offset local_start) {
+void prefetch_paged_jobs(const DeliveryWindow& window, RecordCache& cache, Offset local_start) {
   constexpr size_t kPrefetchedJobs = 8;
-  const auto first = window.next_read({}, {});
-  if (!first || first->purpose != DeliveryWindow::Read::For::kUnloaded) return;
-  const std::set<Offset>& due = window.unloaded().due();
-  auto next = due.upper_bound(first->from);
-  for (size_t left = kPrefetchedJobs; left > 0 && next != due.end() && *next < local_start;
-       --left, ++next) {
-    if (is_lone_unloaded(window, *next) && cache.find(*next) == nullptr &&
+  auto read = window.next_read({}, {});
+  if (!read || read->purpose != DeliveryWindow::Read::For::kPaged) return;
+  for (size_t left = kPrefetchedJobs; left > 0; --left) {
+    const std::optional<Offset> next = window.following(*read);
+    if (!next || *next >= local_start) return;
+    read->from = *next;
+    if (is_lone_read(window, *read) && cache.find(*next) == nullptr &&
         !cache.is_reading_due(*next) && cache.may_read_due(true, window))
       cache.read_due({*next, 1, true, true, true}, *next, window.rule().reads_committed);
   }
@@ -71,14 +72,14 @@ void prefetch_unloaded_jobs(const DeliveryWindow& window, RecordCache& cache, Of
 }  // namespace
 
 bool mark_cached_jobs(DeliveryWindow& window, RecordCache& cache) {
-  const size_t before = window.unread().size();
-  for (auto next = window.unread().begin(); next != window.unread().end();) {
+  const size_t before = window.slots().unread().size();
+  for (auto next = window.slots().unread().begin(); next != window.slots().unread().end();) {
     const RecordChunk* chunk = cache.find(*next);
     const Offset after = chunk ? chunk->end() : cache.next_after(*next);
     if (chunk != nullptr) window.mark_read(chunk->begin(), after);
-    next = window.unread().lower_bound(after);
+    next = window.slots().unread().lower_bound(after);
   }
-  return window.unread().size() < before;
+  return window.slots().unread().size() < before;
 }
 
 void read_due_jobs(const DeliveryWindow& window, RecordCache& cache, Offset local_start) {
@@ -90,19 +91,17 @@ void read_due_jobs(const DeliveryWindow& window, RecordCache& cache, Offset loca
       read_unread_jobs(window, cache, std::max(begin, failed->plus(1)), end, is_remote);
     read_unread_jobs(window, cache, begin, end, is_remote);
   }
-  if (local_start > Offset{}) prefetch_unloaded_jobs(window, cache, local_start);
+  if (local_start > Offset{}) prefetch_paged_jobs(window, cache, local_start);
 }
 
-bool is_lone_unloaded(const DeliveryWindow& window, Offset offset) {
-  const UnloadedJobs& unloaded = window.unloaded();
-  if (unloaded.all().at(offset).end > offset.plus(1)) return false;
+bool is_lone_read(const DeliveryWindow& window, const DeliveryWindow::Read& read) {
+  using enum DeliveryWindow::Read::For;
+  if (read.purpose != kPaged && read.purpose != kInherited) return false;
   // An ordered queue waits for all of these, also for the retries that are not due.
-  if (window.rule().orders_keys && unloaded.without_turns().size() > kMaxLoneTurns) return false;
-  const auto is_near = [offset](const std::set<Offset>& ranges) {
-    const auto next = ranges.upper_bound(offset);
-    return next != ranges.end() && *next < offset.plus(kNearJobOffsets);
-  };
-  return !is_near(unloaded.due()) && !is_near(unloaded.urgent());
+  if (window.rule().orders_keys && window.state().waiting.unread_rows() > kMaxLoneTurns)
+    return false;
+  const std::optional<Offset> next = window.following(read);
+  return !next || *next >= read.from.plus(kNearJobOffsets);
 }
 
 }  // namespace strandlog::broker

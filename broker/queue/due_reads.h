@@ -11,7 +11,7 @@ bool mark_cached_jobs(DeliveryWindow& window, RecordCache& cache);
 /// Starts reads for the others. Only the archive has the records below `local_start`.
 void read_due_jobs(const DeliveryWindow& window, RecordCache& cache, Offset local_start);
 
-/// Whether the unloaded job at this offset has no other one near it, so that its batch is enough.
-bool is_lone_unloaded(const DeliveryWindow& window, Offset offset);
+/// Whether the read is for a job that has no other one near it, so that its batch is enough.
+bool is_lone_read(const DeliveryWindow& window, const DeliveryWindow::Read& read);
 
 }  // namespace strandlog::broker

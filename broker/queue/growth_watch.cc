@@ -12,16 +12,17 @@ void GrowthWatch::advance(const Replica& replica) {
   if (!window_.rule().orders_keys && state.partitions == 0) return;
   const CatalogTopic* topic = context_.catalog.topic(spec_.topic);
   if (topic == nullptr) return;
-  window_.follow_growth(static_cast<uint32_t>(topic->partitions.size()), replica.high_watermark);
+  window_.key_order().follow_growth(static_cast<uint32_t>(topic->partitions.size()),
+                                    replica.high_watermark);
   if (confirming_ && !confirming_->is_done()) return;
   if (state.growths.empty()) return confirmed_.clear();
   const uint32_t partitions = state.growths.front().partitions;
-  confirmed_[spec_.partition] = window_.ordered_partitions();
+  confirmed_[spec_.partition] = window_.key_order().ordered_partitions();
   if (confirmed_[spec_.partition] < partitions) return;
   for (uint32_t number = 0; number < partitions; ++number) {
     if (confirmed_[number] < partitions) return ask(partitions);
   }
-  window_.end_growth();
+  window_.key_order().end_growth();
   context_.changed.insert(spec_.uid);
 }
 

@@ -46,7 +46,8 @@ void JobIndex::add(const RecordRun& run, const DeliveryState& state) {
                      schedule.is_ordered ? record.key : 0,
                      record.bytes,
                      is_behind,
-                     true};
+                     true,
+                     record.priority};
     if (record.offset < schedule.spans_end)
       job.due_ms = job.not_before_ms = state.spans.due_ms_of(record).value_or(0);
     if (!is_behind && (job.due_ms == 0 || !job.is_parked_in(schedule))) continue;
@@ -75,6 +76,7 @@ void JobIndex::add(ScheduledJob job) {
   page.unsaved.push_back(job);
   page.last = job.offset;
   page.first_due = std::min(page.first_due, job.position());
+  page.last_due_ms = std::max(page.last_due_ms, job.due_ms);
   ++page.count;
   ++jobs_;
   ++unsaved_;
@@ -107,6 +109,7 @@ void JobIndex::summarize(Page& page, const Jobs& jobs) {
   std::ranges::nth_element(positions, half);
   page.half_due = *half;
   page.first_due = *std::min_element(positions.begin(), half + 1);
+  page.last_due_ms = std::max_element(half, positions.end())->ms;
   page.last = jobs.back().offset;
   jobs_ += jobs.size();
   jobs_ -= std::exchange(page.count, static_cast<uint32_t>(jobs.size()));
@@ -244,6 +247,19 @@ uint64_t JobIndex::estimate_due(const Schedule& schedule, int64_t wall_ms) {
 
 std::optional<int64_t> JobIndex::next_count_ms() const {
   return uncounted_.empty() ? std::nullopt : std::optional(uncounted_.begin()->ms);
+}
+
+bool JobIndex::has_job_after(int64_t wall_ms, const Schedule& schedule,
+                             const std::function<bool(const ScheduledJob&)>& counts) {
+  for (auto page = page_from(schedule.begin); page != pages_.end(); ++page) {
+    if (page->second.last_due_ms <= wall_ms) continue;
+    const Jobs& jobs = read(page);
+    if (jobs.empty() || std::ranges::any_of(jobs, [&](const ScheduledJob& job) {
+          return job.due_ms > wall_ms && job.is_parked_in(schedule) && counts(job);
+        }))
+      return true;
+  }
+  return false;
 }
 
 Offset JobIndex::scan(Offset from, size_t pages, const Schedule& schedule,

@@ -86,6 +86,9 @@ class JobIndex {
   uint64_t estimate_due(const Schedule& schedule, int64_t wall_ms);
   /// It includes released jobs that it has not erased yet.
   uint64_t jobs() const { return jobs_; }
+  /// Whether a parked job that `counts` is due later. True after a failed read.
+  bool has_job_after(int64_t wall_ms, const Schedule& schedule,
+                     const std::function<bool(const ScheduledJob&)>& counts);
   /// Visits the parked jobs from `from` on, until `visit` returns false or it has read so many
   /// pages. Returns the offset of the first job that `visit` has not accepted, or a lower one.
   Offset scan(Offset from, size_t pages, const Schedule& schedule,
@@ -97,6 +100,7 @@ class JobIndex {
     Offset last;
     DuePosition first_due;
     DuePosition half_due;  ///< once this is released, the page is worth writing again
+    int64_t last_due_ms = 0;
     uint32_t count = 0;
     uint32_t due_jobs = 0;
     /// Its entries in `next_` and `uncounted_`.

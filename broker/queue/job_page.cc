@@ -1,5 +1,7 @@
 #include "broker/queue/job_page.h"
 
+#include <algorithm>
+
 #include "broker/queue/queued_record.h"
 #include "store/codec.h"
 
@@ -8,6 +10,8 @@ namespace {
 
 constexpr uint64_t kJobHasKey = 1, kJobIsBehind = 2;
 constexpr int kJobFlagBits = 2;
+// Version 0.5.0 ignores the bits above the size, and writes zeros there.
+constexpr int kJobPriorityShift = kJobFlagBits + 32;
 
 uint64_t bounded_varint(store::FieldReader& reader) {
   const uint64_t value = reader.varint();
@@ -23,8 +27,9 @@ Bytes encode_job_page(std::span<const ScheduledJob> jobs) {
   for (const ScheduledJob& job : jobs) {
     writer.varint(job.offset.value - next.value);
     next = job.offset.plus(1);
-    writer.varint(uint64_t{job.bytes} << kJobFlagBits | (job.key != 0 ? kJobHasKey : 0) |
-                  (job.is_behind ? kJobIsBehind : 0));
+    const uint64_t priority = job.priority ^ wire::kDefaultPriority;
+    writer.varint(priority << kJobPriorityShift | uint64_t{job.bytes} << kJobFlagBits |
+                  (job.key != 0 ? kJobHasKey : 0) | (job.is_behind ? kJobIsBehind : 0));
     writer.varint(static_cast<uint64_t>(job.not_before_ms - QueuedRecord::kUndecodable));
     if (job.is_behind) writer.varint(static_cast<uint64_t>(job.due_ms));
     if (job.key != 0) writer.number(job.key);
@@ -42,6 +47,8 @@ std::optional<std::vector<ScheduledJob>> decode_job_page(ByteView bytes) {
     next = job.offset.plus(1);
     const uint64_t size = reader.varint();
     job.bytes = static_cast<uint32_t>(size >> kJobFlagBits);
+    job.priority = static_cast<uint8_t>(std::min<uint64_t>(
+        size >> kJobPriorityShift ^ wire::kDefaultPriority, QueuedRecord::kUnreadablePriority));
     job.is_behind = (size & kJobIsBehind) != 0;
     job.not_before_ms = static_cast<int64_t>(bounded_varint(reader)) + QueuedRecord::kUndecodable;
     job.due_ms = job.is_behind ? static_cast<int64_t>(bounded_varint(reader)) : job.not_before_ms;

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "broker/queue/schedule.h"
+#include "wire/queue/messages.h"
 
 namespace strandlog::broker {
 
@@ -20,6 +21,7 @@ struct ScheduledJob {
   uint32_t bytes = 0;
   bool is_behind = false;
   bool is_last_of_key = false;  ///< when it was added. It is not stored
+  uint8_t priority = wire::kDefaultPriority;  ///< as in QueuedRecord
   bool operator==(const ScheduledJob&) const = default;
 
   DuePosition position() const { return {due_ms, offset}; }

@@ -9,9 +9,10 @@ namespace strandlog::broker {
 
 /// Milliseconds since 1970, or 0 for an empty text or an earlier time. It reads milliseconds or
 /// ten digits of seconds, each with an optional fraction, and ISO 8601 with a zone. Nothing for any
-/// other text, or for a time after the year 9999.
+/// other text, for a time after the year 9999, or for a number other than 0 that lies before 2001.
 ///
-/// Parked jobs are found again by this value, so a text must keep its meaning in every release.
+/// Parked jobs are found again by this value, so the text of a future time must keep its meaning in
+/// every release.
 std::optional<int64_t> parse_not_before(std::string_view text);
 
 }  // namespace strandlog::broker

@@ -10,6 +10,7 @@
 #include "base/conditions/kinds.h"
 #include "broker/common/job_pool.h"
 #include "broker/log/partition_log.h"
+#include "broker/queue/page_cache.h"
 #include "broker/view/shard_context.h"
 
 namespace strandlog::broker {
@@ -34,11 +35,14 @@ class UsageShare {
 };
 
 class JobIndexes;
+class KeyIndexes;
 
 struct QueueContext : ShardContext {
   static constexpr uint64_t kMaxReads = 16;
 
   PartitionLog& log;
+  KeyIndexes& keys;
+  PageCache& pages;
   JobPool* pool = nullptr;
   JobIndexes* indexes = nullptr;
   std::set<Uid> changed = {};          ///< partitions that have work to do
@@ -73,11 +77,11 @@ struct QueueContext : ShardContext {
     client.send({{}, std::move(request)}, deliver(uid, pending));
     return pending;
   }
-  /// `what` is followed by "of queue … in …".
+  /// `what` is followed by "of queue … in …", and by `rest`.
   void raise(const ConditionKind& kind, const std::string& what, const std::string& queue,
-             const store::ReplicaSpec& spec) {
+             const store::ReplicaSpec& spec, const std::string& rest = "") {
     reporter.conditions().raise(kind, what + " of queue \"" + queue + "\" in " + spec.topic_name +
-                                          "/" + std::to_string(spec.partition));
+                                          "/" + std::to_string(spec.partition) + rest);
   }
 };
 

@@ -24,7 +24,8 @@ uint64_t ended_jobs_in(const std::vector<wire::QueueFetchRequest::Item>& items) 
   return jobs;
 }
 bool may_have_jobs(const QueueReader& reader) {
-  return reader.is_reading() || reader.window().may_lock() || !reader.window().suspects().empty();
+  return reader.is_reading() || reader.window().may_lock() ||
+         !reader.window().slots().suspects().empty();
 }
 
 }  // namespace
@@ -88,10 +89,7 @@ void QueueFetches::handle(const ReplyTo& to, wire::QueueFetchRequest request, ui
                              pending.lock_ms);
   }
   pending.budget.records = members_.batch_limit(pending.key, pending.budget.records);
-  // A random beginning gives every partition its turn. A suspect needs a response of its own.
-  size_t first = count > 1 ? context_.random.next() % count : 0;
-  for (size_t i = 0; i < count && !pending.items[first].has_suspect; ++i)
-    first = (first + 1) % count;
+  const size_t first = choose_first(pending);
   bool has_news = false;
   for (size_t i = 0; i < count; ++i) has_news |= look(pending, pending.items[(first + i) % count]);
   for (const Item& item : pending.items) {
@@ -101,6 +99,26 @@ void QueueFetches::handle(const ReplyTo& to, wire::QueueFetchRequest request, ui
   pending.is_waiting = fetches && !has_news;
   if (pending.request.leaves) end_waits_of(pending);
   settle(id);
+}
+
+// A random beginning gives every partition its turn. A suspect needs a response of its own. Nine
+// of ten requests begin with the most urgent jobs.
+size_t QueueFetches::choose_first(const Pending& pending) {
+  const size_t count = pending.items.size();
+  if (count <= 1) return 0;
+  const uint64_t random = context_.random.next();
+  const bool favors_urgent = random / count % 10 != 0;
+  size_t first = random % count;
+  int highest = -1;
+  for (size_t i = 0, begin = first; i < count; ++i) {
+    const size_t at = (begin + i) % count;
+    const Item& item = pending.items[at];
+    if (item.has_suspect) return at;
+    if (!favors_urgent || item.priority <= highest) continue;
+    highest = item.priority;
+    first = at;
+  }
+  return first;
 }
 
 void QueueFetches::add(uint64_t id, Pending& pending, const wire::QueueFetchRequest::Item& asked) {
@@ -130,7 +148,7 @@ bool QueueFetches::may_park(const Pending& pending, const Item& item) {
   if (!pending.session || !item.fetches || item.result.error || item.result.frames > 0)
     return false;
   const QueueReader* reader = reader_of(pending, item.uid);
-  return reader && !may_have_jobs(*reader) && !reader->window().holds_any(pending.member);
+  return reader && !may_have_jobs(*reader) && !reader->window().locks().holds_any(pending.member);
 }
 
 void QueueFetches::acknowledge(Pending& pending, const wire::QueueFetchRequest::Item& asked,
@@ -138,10 +156,16 @@ void QueueFetches::acknowledge(Pending& pending, const wire::QueueFetchRequest::
   const auto led = partitions_.open(asked.where, item.result.error);
   if (led.queues == nullptr) return;
   item.uid = led.replica->spec.uid;
-  item.term = led.queues->term();
+  item.opening = led.queues->opening();
   QueueReader* reader = led.queues->find(pending.request.queue);
   if (reader) pending.lock_ms = reader->window().rule().lock_ms;
   item.has_suspect = reader && item.fetches && reader->has_prompt_suspect();
+  if (reader && item.fetches && reader->window().rule().has_priorities) {
+    const PriorityShares::HasJobs has_jobs = reader->window().priorities_with_jobs({});
+    for (int priority = 0; priority < wire::kPriorities; ++priority) {
+      if (has_jobs.at(static_cast<size_t>(priority))) item.priority = priority;
+    }
+  }
   if (!asked.acknowledgements.empty()) {
     Result<void> applied =
         Error{Code::kConflict, "this member holds no records here: the leader may have changed"};
@@ -182,7 +206,7 @@ void QueueFetches::end_waits_of(const Pending& leaving) {
 bool QueueFetches::look(Pending& pending, Item& item) {
   if (item.result.error) return true;
   const auto led = partitions_.find(item.uid);
-  if (led.queues && led.queues->term() == item.term) {
+  if (led.queues && led.queues->opening() == item.opening) {
     if (led.queues->log().has_passed(item.barrier)) item.barrier = 0;
     const std::optional<Error>& blocked = led.queues->blocked();
     if (!blocked) return item.fetches && pending.is_waiting && take(pending, item, led);
@@ -268,7 +292,7 @@ bool QueueFetches::holds_suspect(const Pending& pending) {
   const auto job = members_.suspect_of(pending.key);
   if (!job) return false;
   QueueReader* reader = reader_of(pending, job->partition);
-  if (reader && reader->window().holds(pending.member, job->offset)) {
+  if (reader && reader->window().locks().holds(pending.member, job->offset)) {
     if (context_.turn.now < job->isolated_until) return true;
     reader->window().end_isolation(job->offset);
   }
@@ -279,7 +303,7 @@ bool QueueFetches::holds_suspect(const Pending& pending) {
 bool QueueFetches::is_idle(const Pending& pending) {
   return !pending.request.holds_jobs && std::ranges::none_of(pending.items, [&](const Item& item) {
     const QueueReader* reader = reader_of(pending, item.uid);
-    return reader && reader->window().holds_any(pending.member);
+    return reader && reader->window().locks().holds_any(pending.member);
   });
 }
 
@@ -289,7 +313,7 @@ void QueueFetches::fail(const Pending& pending, Item& item, const Error& error) 
   const QueueReader::Taken taken = std::exchange(item.taken, {});
   held_bytes_ -= total_bytes(taken.batches);
   const auto led = partitions_.find(item.uid);
-  if (led.queues == nullptr || led.queues->term() != item.term) return;
+  if (led.queues == nullptr || led.queues->opening() != item.opening) return;
   if (QueueReader* reader = led.queues->find(pending.request.queue)) {
     for (const auto& range : taken.ranges) reader->window().unlock(range, pending.member);
   }

@@ -31,10 +31,11 @@ class QueueFetches {
     bool fetches = false;
     bool is_reading = false;
     Uid uid = {};
-    Term term = {};
+    uint64_t opening = 0;
     QueueLog::Barrier barrier = 0;  ///< 0: it waits for none
     QueueReader::Taken taken = {};
     bool has_suspect = false;  ///< when the request arrived
+    int priority = -1;         ///< the highest that has jobs, if the queue has priorities
   };
   struct Pending {
     ReplyTo to;
@@ -56,6 +57,7 @@ class QueueFetches {
 
   Result<void> check(const wire::QueueFetchRequest& request) const;
   void acknowledge(Pending& pending, const wire::QueueFetchRequest::Item& asked, Item& item);
+  size_t choose_first(const Pending& pending);
   void add(uint64_t id, Pending& pending, const wire::QueueFetchRequest::Item& asked);
   void add_woken(uint64_t id, Pending& pending);
   /// The member neither holds a job in the partition, nor could get one before it changes.

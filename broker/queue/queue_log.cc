@@ -8,19 +8,34 @@ namespace strandlog::broker {
 namespace {
 constexpr int64_t kLoadAgainMs = 200;
 constexpr size_t kRangesAlwaysSnapshot = 4;
-constexpr size_t kMinChangeEntries = 64, kMaxChangeEntries = 1024;
 // Without any free space, each group commit uses up pages of the journal's last files.
 constexpr size_t kEntryCostWithoutSpace = 16u << 10;
 }  // namespace
 
 std::optional<std::map<std::string, QueueLog::Loaded>> QueueLog::load(const Replica& replica) {
-  const store::QueueEntries& entries = replica.stored->queue_entries;
+  const store::ReplicaState& log = *replica.stored;
+  const store::QueueEntries& entries = log.queue_entries;
   if (!loaded_to_) loaded_to_ = std::max(entries.newest_snapshot().index, Index{1}).previous();
+  const uint64_t pause_at = loaded_bytes_ + context_.config.queues.entry_bytes;
   while (ticket_ == 0 && context_.turn.now >= read_again_) {
+    const std::optional<Index> pages = loader_.first_missing_entry();
     const auto next =
         std::ranges::upper_bound(entries.list, *loaded_to_, {}, &store::QueueEntries::Entry::index);
-    if (next == entries.list.end()) return std::move(loaded_);
-    reading_ = next->index;
+    if (!pages && next == entries.list.end()) {
+      if (loader_.has_lost_page()) report_loss(replica);
+      first_page_entry_ = loader_.first_page_entry();
+      last_appended_ = *loaded_to_;  // this leader may have appended it, if it loads again
+      return loader_.take();
+    }
+    if (loaded_bytes_ > pause_at) {
+      context_.changed.insert(replica.spec.uid);
+      break;
+    }
+    reading_ = pages ? *pages : next->index;
+    if (reading_ <= log.start.index || reading_ > log.last) {
+      skip_lost(replica);
+      continue;
+    }
     store::ReadResult result;
     const uint64_t ticket = context_.replicas.new_ticket();
     const auto is_read =
@@ -54,55 +69,66 @@ void QueueLog::apply(const Replica& replica, const store::ReadResult& result) {
     read_again_ = context_.turn.now.plus_ms(kLoadAgainMs);
     return;
   }
-  const ByteView entry = result.pieces.front();
-  const auto updates = decode_queue_updates(entry.subspan(kEntryHeaderBytes));
-  if (!updates.ok()) return skip_lost(replica);
+  const ByteView entry = result.pieces.front(), body = entry.subspan(kEntryHeaderBytes);
+  if (loader_.first_missing_entry()) {
+    loaded_bytes_ += body.size();
+    pages_.add(reading_, body.size());
+    return loader_.add_pages(reading_, body);
+  }
+  if (!loader_.apply(static_cast<EntryKind>(entry[kEntryAtKind]), body).ok())
+    return skip_lost(replica);
   loaded_to_ = reading_;
-  if (static_cast<EntryKind>(entry[kEntryAtKind]) == EntryKind::kQueueSnapshot) {
-    loaded_.clear();
-  } else if (is_mutant(Mutant::kQueueSkipsChanges)) {
-    return;
-  }
-  for (const QueueUpdate& update : *updates) {
-    // A lost entry may have parked jobs, which the later changes would pass over.
-    const auto known = loaded_.find(update.queue);
-    if (update.extension && !update.is_whole && has_lost_state_ &&
-        (known == loaded_.end() || known->second.lacks_entry))
-      continue;
-    Loaded& queue = loaded_[update.queue];
-    if (queue.id != update.id || update.is_whole) queue = {update.id, DeliveryState()};
-    queue.state.apply(update);
-  }
 }
 
-// Without an entry, records are delivered again, and none is skipped.
 void QueueLog::skip_lost(const Replica& replica) {
-  loaded_to_ = reading_;
-  for (auto& [name, queue] : loaded_) queue.lacks_entry = true;
-  if (std::exchange(has_lost_state_, true)) return;
-  if (reading_ == replica.stored->queue_entries.newest_snapshot().index) loaded_to_ = Index{};
+  report_loss(replica);
+  if (loader_.first_missing_entry()) return loader_.add_pages(reading_, {});
+  const bool falls_back =
+      !has_lost_state() && reading_ == replica.stored->queue_entries.newest_snapshot().index;
+  loaded_to_ = falls_back ? Index{} : reading_;
+  loader_.skip_entry();
+}
+
+void QueueLog::report_loss(const Replica& replica) {
+  if (std::exchange(has_reported_loss_, true)) return;
   context_.reporter.tell_of(replica.spec.uid, events::kQueueStateLost, {kv("entry", reading_)});
 }
 
-bool QueueLog::is_snapshot_due(const Replica& replica, size_t ranges) {
+bool QueueLog::is_snapshot_due(const Replica& replica, size_t rows) const {
   const store::QueueEntries& entries = replica.stored->queue_entries;
   const store::QueueEntries::Entry snapshot = entries.newest_snapshot();
-  if (snapshot.index > replica.commit) return false;
+  if (!may_append_snapshot(replica)) return false;
   size_t count = 0, bytes = 0;
   for (auto one = entries.list.rbegin(); one != entries.list.rend() && !one->is_snapshot; ++one) {
     ++count;
     bytes += kEntryHeaderBytes + one->bytes;
   }
-  return !snapshot.is_snapshot || ranges <= kRangesAlwaysSnapshot || count >= kMaxChangeEntries ||
-         (count >= kMinChangeEntries && bytes >= snapshot.bytes);
+  const size_t fewest = context_.config.queues.change_entries;
+  return !snapshot.is_snapshot || rows <= kRangesAlwaysSnapshot || count >= 16 * fewest ||
+         (count >= fewest && bytes >= snapshot.bytes);
+}
+
+void QueueLog::note_pages(const std::vector<QueueUpdate>& updates, bool is_snapshot) {
+  if (is_snapshot) first_page_entry_ = Index{UINT64_MAX};
+  for (const QueueUpdate& update : updates) {
+    for (size_t part = 0; update.paging && part < kPagedParts; ++part) {
+      for (const StoredPage& page : update.paging->pages[part]) {
+        if (page.entry != Index{}) first_page_entry_ = std::min(first_page_entry_, page.entry);
+      }
+    }
+  }
+}
+
+Result<void> QueueLog::check_room(const Replica& replica, size_t bytes) const {
+  TRY(context_.store.room_for(kEntryHeaderBytes + bytes));
+  return context_.health.majority_has_room(replica, kEntryHeaderBytes + bytes);
 }
 
 // Consumers go on while producers are refused. They must leave enough of the reserve for the trims
 // and deletions that free space.
 Result<void> QueueLog::admit(const Replica& replica, size_t bytes) {
+  Result<void> room = check_room(replica, bytes);
   bytes += kEntryHeaderBytes;
-  Result<void> room = context_.store.room_for(bytes);
-  if (room.ok()) room = context_.health.majority_has_room(replica, bytes);
   if (room.ok() || room.error().code != Code::kDiskFull) return room;
   if (context_.bytes_on_full_disks >= context_.config.store.reserve_bytes / 8) return room;
   const store::Store::Figures disk = context_.store.figures();
@@ -113,10 +139,10 @@ Result<void> QueueLog::admit(const Replica& replica, size_t bytes) {
 }
 
 // The entry gets the previous append time, so that it does not keep old records from expiring.
-Result<void> QueueLog::append(Replica& replica, EntryKind kind, ByteView body) {
+Result<Index> QueueLog::append(Replica& replica, EntryKind kind, ByteView body) {
+  if (context_.pages.failure()) return Error{Code::kBusy, "the queues must be loaded again: retry"};
   ASSIGN(const EntryHeader header, context_.replicas.propose(replica, kind, 0, body, 0));
-  last_appended_ = header.index;
-  return {};
+  return last_appended_ = header.index;
 }
 
 void QueueLog::start_barrier(Replica& replica, bool has_appended) {

@@ -4,8 +4,9 @@
 #include <deque>
 #include <map>
 
-#include "broker/queue/delivery_state.h"
+#include "broker/queue/page_entries.h"
 #include "broker/queue/queue_context.h"
+#include "broker/queue/state_loader.h"
 
 namespace strandlog::broker {
 
@@ -17,11 +18,7 @@ namespace strandlog::broker {
 class QueueLog {
  public:
   using Barrier = uint64_t;
-  struct Loaded {
-    Index id;
-    DeliveryState state;
-    bool lacks_entry = false;
-  };
+  using Loaded = StateLoader::Loaded;
 
   explicit QueueLog(QueueContext& context) : context_(context) {}
 
@@ -30,13 +27,24 @@ class QueueLog {
   /// False if the read is another's.
   bool on_read(const Replica& replica, const store::ReadDone& event);
   /// No replica could read one of the entries.
-  bool has_lost_state() const { return has_lost_state_; }
+  bool has_lost_state() const { return loader_.has_lost_entry(); }
 
-  /// `ranges` is the size of the state.
-  static bool is_snapshot_due(const Replica& replica, size_t ranges);
-  /// kBusy, or kDiskFull when the allowance for full disks is used up.
+  /// A truncation must leave one of the last two.
+  static bool may_append_snapshot(const Replica& replica) {
+    return replica.stored->queue_entries.newest_snapshot().index <= replica.commit;
+  }
+  /// `rows` is the size of the state.
+  bool is_snapshot_due(const Replica& replica, size_t rows) const;
+  /// kBusy or kDiskFull.
+  Result<void> check_room(const Replica& replica, size_t bytes) const;
+  /// The same, but with an allowance for full disks.
   Result<void> admit(const Replica& replica, size_t bytes);
-  Result<void> append(Replica& replica, EntryKind kind, ByteView body);
+  Result<Index> append(Replica& replica, EntryKind kind, ByteView body);
+  PageEntries& pages() { return pages_; }
+  /// Call it with the updates of each entry that was appended.
+  void note_pages(const std::vector<QueueUpdate>& updates, bool is_snapshot);
+  /// A new leader would need no earlier entry for its pages.
+  Index first_page_entry() const { return first_page_entry_; }
 
   Barrier barrier() { return requested_ = started_ + 1; }
   /// Requires that all changes are appended. `has_appended`: after the last call of barrier().
@@ -53,14 +61,18 @@ class QueueLog {
   };
   void apply(const Replica& replica, const store::ReadResult& result);
   void skip_lost(const Replica& replica);
+  void report_loss(const Replica& replica);
 
   QueueContext& context_;
-  std::map<std::string, Loaded> loaded_;
+  StateLoader loader_{&context_.pages, context_.config.queues.page_rows};
+  PageEntries pages_{context_.config.queues};
+  Index first_page_entry_{UINT64_MAX};
   std::optional<Index> loaded_to_;
   Index reading_;
   uint64_t ticket_ = 0;
   Time read_again_;
-  bool has_lost_state_ = false;
+  bool has_reported_loss_ = false;
+  uint64_t loaded_bytes_ = 0;
 
   Index last_appended_;
   Barrier requested_ = 0, started_ = 0, passed_ = 0;

@@ -10,19 +10,18 @@
 namespace strandlog::broker {
 namespace {
 constexpr int64_t kIdleAdvanceMs = 1000;
-constexpr int64_t kHandOverMs = 2000;
 // Until the state is loaded, any record may be an unfinished job.
 constexpr const char* kLoadingHold = "queues";
 
 std::string hold_of_queue(const std::string& queue) { return "queue " + queue; }
-
-Error queues_are_loading() {
-  return {Code::kBusy, "the partition's leader is loading its queues: retry"};
-}
 }  // namespace
 
 QueuePartition::QueuePartition(QueueContext& context, const Replica& replica)
-    : context_(context), spec_(replica.spec), term_(replica.group->term()), log_(context) {
+    : context_(context),
+      spec_(replica.spec),
+      term_(replica.group->term()),
+      opening_(context.replicas.new_ticket()),
+      log_(context) {
   context_.replicas.trim_gate().hold(spec_.uid,
                                      {kLoadingHold, TrimGate::Hold::Effect::kStopsAging});
   context_.deadlines.emplace(next_deadline_, spec_.uid);
@@ -42,13 +41,17 @@ bool QueuePartition::load(const Replica& replica) {
     // The replicas' indexes may have followed the entries that are lost.
     if (uint64_t& id = queue.state.schedule.id; id != 0 && log_.has_lost_state())
       id = context_.indexes->new_id();
-    const auto added = readers_.try_emplace(name, context_, spec_, log_, name, std::move(queue));
-    added.first->second.is_new = log_.has_lost_state();  // later changes need a base
+    // Later changes need a base, and the replicas cannot follow the state past a lost entry.
+    const bool has_lost = log_.has_lost_state() || queue.lacks_page;
+    const auto added = readers_.try_emplace(name, context_, spec_, log_, name, std::move(queue),
+                                            replica.stored->next_offset);
+    added.first->second.is_new = has_lost;
+    is_snapshotting_ |= has_lost;
   }
   context_.replicas.trim_gate().release(spec_.uid, kLoadingHold);  // advance() places the others
   follow_catalog();
   if (!log_.has_lost_state()) return true;
-  needs_snapshot_ = true;
+  is_snapshotting_ = true;
   for (const std::string& name : queue_names(context_.catalog)) {
     const auto known = find_subscription(context_.catalog, name, spec_.topic);
     if (known && !readers_.contains(name)) create(replica, name, known->id, {});
@@ -110,6 +113,7 @@ void QueuePartition::release_holds() {
 
 void QueuePartition::advance(const Replica& replica) {
   if (!is_loaded_ && !load(replica)) return;
+  is_checked_ = false;
   log_.on_commit(replica.commit);
   follow_catalog();
   open_subscriptions(replica);
@@ -118,7 +122,7 @@ void QueuePartition::advance(const Replica& replica) {
     if (reader.is_active) reader.advance(replica, readers_.size());
     update_hold(name, reader);
     if (!reader.is_active) continue;
-    const bool is_busy = reader.is_reading() || !reader.window().dying().empty();
+    const bool is_busy = reader.is_reading() || !reader.window().slots().dying().empty();
     deadline = std::min(deadline, is_busy ? Time{} : reader.window().next_deadline());
   }
   set_deadline(deadline);
@@ -180,8 +184,8 @@ QueueReader& QueuePartition::create(const Replica& replica, const std::string& q
   const auto subscription = find_subscription(context_.catalog, queue, spec_.topic);
   if (const auto old = readers_.find(queue); old != readers_.end()) {
     // Their dead letters say that the queue keeps them.
-    for (const auto& range : old->second.window().state().dead_jobs.within({{}, state.start()}))
-      state.dead_jobs.add(range);
+    state.dead_jobs = old->second.window().state().dead_jobs;
+    state.dead_jobs.erase({state.start(), state.dead_jobs.end()});
     state.origin = old->second.window().state().origin;
     state.origin.is_taken_over = state.origin.link != 0;
   } else if (subscription && spec_.partition >= subscription->partitions) {
@@ -190,14 +194,16 @@ QueueReader& QueuePartition::create(const Replica& replica, const std::string& q
     state.partitions = topic ? static_cast<uint32_t>(topic->partitions.size()) : 0;
     if (state.partitions > 1) state.growths.push_back({state.partitions, {}});
   }
-  return replace(replica, queue, std::move(loaded));
+  return replace(replica, queue, std::move(loaded),
+                 log_.has_lost_state() ? replica.stored->next_offset : Offset{});
 }
 
 QueueReader& QueuePartition::replace(const Replica& replica, const std::string& queue,
-                                     QueueLog::Loaded&& loaded) {
+                                     QueueLog::Loaded&& loaded, Offset inherited_end) {
   readers_.erase(queue);
   QueueReader& reader =
-      readers_.try_emplace(queue, context_, spec_, log_, queue, std::move(loaded)).first->second;
+      readers_.try_emplace(queue, context_, spec_, log_, queue, std::move(loaded), inherited_end)
+          .first->second;
   reader.is_new = reader.is_active = true;
   context_.changed.insert(spec_.uid);
   reader.advance(replica, readers_.size());
@@ -209,62 +215,14 @@ QueueReader& QueuePartition::reset(const Replica& replica, const std::string& qu
   return create(replica, queue, readers_.at(queue).id(), start);
 }
 
-std::vector<uint8_t> QueuePartition::encode(bool is_snapshot) const {
-  std::vector<QueueUpdate> updates;
+std::optional<std::string> QueuePartition::find_broken_invariant() {
+  if (std::exchange(is_checked_, true)) return std::nullopt;
   for (const auto& [name, reader] : readers_) {
-    const DeliveryWindow& window = reader.window();
-    const bool is_whole = is_snapshot || reader.is_new;
-    if (!is_whole && !window.has_changes()) continue;
-    updates.push_back(is_whole ? window.state().whole(name, reader.id())
-                               : window.changes(name, reader.id()));
+    if (const auto broken = reader.window().find_broken_invariant())
+      return "queue " + name + " in " + spec_.topic_name + "/" + std::to_string(spec_.partition) +
+             ": " + *broken;
   }
-  return encode_queue_updates(updates);
-}
-
-Result<void> QueuePartition::append(Replica& replica, bool is_snapshot, ByteView body) {
-  TRY(log_.append(replica, is_snapshot ? EntryKind::kQueueSnapshot : EntryKind::kQueueChanges,
-                  body));
-  needs_snapshot_ &= !is_snapshot;
-  for (auto& [name, reader] : readers_) {
-    reader.is_new = false;
-    reader.window().forget_changes();
-  }
-  return {};
-}
-
-void QueuePartition::flush(Replica& replica) {
-  bool has_changes = false;
-  size_t ranges = 0;
-  for (auto& [name, reader] : readers_) {
-    DeliveryWindow& window = reader.window();
-    // The append fails during a transfer, so no job is delivered without a stored lock.
-    if (context_.turn.now < handing_over_until_) window.store_locks_now();
-    has_changes |= reader.is_new || window.has_changes();
-    ranges += 1 + window.state().size() + window.state().dead_jobs.ranges().size();
-  }
-  if (has_changes) {
-    const bool is_snapshot = needs_snapshot_ || QueueLog::is_snapshot_due(replica, ranges);
-    const std::vector<uint8_t> body = encode(is_snapshot);
-    Result<void> appended = log_.admit(replica, body.size());
-    if (appended.ok()) appended = append(replica, is_snapshot, body);
-    if (!appended.ok()) {
-      blocked_ = appended.error();
-      set_deadline({});
-      return;
-    }
-  }
-  blocked_.reset();
-  log_.start_barrier(replica, has_changes);
-}
-
-void QueuePartition::hand_over(Replica& replica) {
-  handing_over_until_ = context_.turn.now.plus_ms(kHandOverMs);
-  flush(replica);
-}
-
-Result<void> QueuePartition::write_snapshot(Replica& replica) {
-  if (!is_loaded_) return queues_are_loading();
-  return readers_.empty() ? Result<void>() : append(replica, true, encode(true));
+  return std::nullopt;
 }
 
 QueuePartitions::Led QueuePartitions::find(Uid uid) {
@@ -277,6 +235,19 @@ QueuePartitions::Led QueuePartitions::find(Uid uid) {
   partitions_.erase(found);
   context_.changed.insert(uid);
   return {};
+}
+
+void QueuePartitions::open_again() {
+  std::vector<Uid> all;
+  for (auto& [uid, partition] : partitions_) {
+    partition.release_holds();
+    all.push_back(uid);
+  }
+  partitions_.clear();
+  for (const Uid uid : all) {
+    context_.changed.insert(uid);
+    if (Replica* replica = context_.replicas.find(uid); replica && replica->leads()) open(*replica);
+  }
 }
 
 QueuePartitions::Led QueuePartitions::open(Replica& replica) {

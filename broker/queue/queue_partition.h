@@ -15,6 +15,8 @@ class QueuePartition {
 
   const store::ReplicaSpec& spec() const { return spec_; }
   Term term() const { return term_; }
+  /// No other has it. A leader can open its partition again within one term.
+  uint64_t opening() const { return opening_; }
   bool is_loaded() const { return is_loaded_; }
   QueueLog& log() { return log_; }
   const std::map<std::string, QueueReader>& readers() const { return readers_; }
@@ -31,8 +33,9 @@ class QueuePartition {
                             uint64_t catalog_index);
   /// Requires an open queue. Replaces its reader.
   QueueReader& reset(const Replica& replica, const std::string& queue, Offset start);
-  /// The same with a whole state.
-  QueueReader& replace(const Replica& replica, const std::string& queue, QueueLog::Loaded&& loaded);
+  /// The same with a whole state. Somebody else may have delivered the jobs below `inherited_end`.
+  QueueReader& replace(const Replica& replica, const std::string& queue, QueueLog::Loaded&& loaded,
+                       Offset inherited_end);
 
   /// Follows the log, the catalog and the time.
   void advance(const Replica& replica);
@@ -42,8 +45,11 @@ class QueuePartition {
   void hand_over(Replica& replica);
   /// Call it before the partition is destroyed, unless the broker is stopping.
   void release_holds();
-  /// For TrimGate::propose().
-  Result<void> write_snapshot(Replica& replica);
+  /// Appends what the queues need of the entries up to `last`, which a trim will delete. kBusy: it
+  /// goes on by itself, and a later call succeeds.
+  Result<void> keep_state(Replica& replica, Index last);
+  /// Of a window that has changed since the last call.
+  std::optional<std::string> find_broken_invariant();
   /// When advance() has work even if nothing happens. It is looked at once per tick.
   Time next_deadline() const { return next_deadline_; }
 
@@ -55,16 +61,22 @@ class QueuePartition {
   void open_subscriptions(const Replica& replica);
   void update_hold(const std::string& queue, const QueueReader& reader);
   void release_hold(const std::string& queue);
-  std::vector<uint8_t> encode(bool is_snapshot) const;
-  Result<void> append(Replica& replica, bool is_snapshot, ByteView body);
+  PageEntries::States states();
+  /// One step. True if a whole update can follow.
+  Result<bool> write_pages(Replica& replica);
+  /// The changes, or a snapshot. With `is_urgent`, even if the disks are full.
+  Result<void> append(Replica& replica, bool is_snapshot, bool is_urgent);
   void set_deadline(Time deadline);
 
   QueueContext& context_;
   const store::ReplicaSpec spec_;
   const Term term_;
+  const uint64_t opening_;
   QueueLog log_;
   bool is_loaded_ = false;
-  bool needs_snapshot_ = false;  ///< the replicas cannot follow the state past a lost entry
+  bool is_checked_ = false;
+  bool is_snapshotting_ = false;  ///< its pages are being written
+  bool holds_up_trim_ = false;    ///< that snapshot does
   Index followed_;  ///< in the catalog
   Index last_known_id_;  ///< a later subscription is not in the catalog yet
   std::map<std::string, QueueReader> readers_;
@@ -91,12 +103,18 @@ class QueuePartitions {
   Led open(Replica& replica);
   /// For a request. The partition is up to date. A caller that changes it must mark it.
   Led open(const wire::TopicPartition& where, std::optional<wire::WireError>& error);
+  /// After a failure of the PageCache: drops all that is in memory, as a change of leader would.
+  void open_again();
   std::map<Uid, QueuePartition>& all() { return partitions_; }
 
  private:
   QueueContext& context_;
   std::map<Uid, QueuePartition> partitions_;
 };
+
+inline Error queues_are_loading() {
+  return {Code::kBusy, "the partition's leader is loading its queues: retry"};
+}
 
 inline wire::WireError queue_error(const Error& error) { return {error.code, error.text, {}, {}}; }
 

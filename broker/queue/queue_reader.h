@@ -3,6 +3,7 @@
 
 #include "broker/queue/dead_letters.h"
 #include "broker/queue/growth_watch.h"
+#include "broker/queue/replacements.h"
 
 namespace strandlog::broker {
 
@@ -25,7 +26,7 @@ class QueueReader {
   };
 
   QueueReader(QueueContext& context, const store::ReplicaSpec& spec, QueueLog& log,
-              std::string name, QueueLog::Loaded loaded);
+              std::string name, QueueLog::Loaded loaded, Offset inherited_end);
 
   Index id() const { return id_; }
   DeliveryWindow& window() { return window_; }
@@ -49,16 +50,18 @@ class QueueReader {
   uint64_t purge();
   /// A read may make more records available in a moment.
   bool is_reading() const {
-    return needs_read_ || cache_.is_reading() || !window_.unread().empty();
+    return needs_read_ || cache_.is_reading() || !window_.slots().unread().empty();
   }
   /// Nothing while the log's gaps are being searched.
   std::optional<QueueCounts> counts() const;
-  /// A limit or the archive keeps records from workers that could take them.
+  /// A limit, an index or the archive keeps records from workers that could take them.
   bool is_stalled() const;
+  /// What a stalled queue waits for, to follow "cannot reach the later jobs"; or nothing.
+  std::string stall_cause() const;
   /// A suspect can be locked, and does not wait for the archive.
   bool has_prompt_suspect() {
     if (!window_.may_lock_suspect()) return false;
-    const Offset first = *window_.suspects().begin();
+    const Offset first = *window_.slots().suspects().begin();
     return first >= prompt_start() || cache_.find(first) != nullptr;
   }
 
@@ -69,6 +72,8 @@ class QueueReader {
 
   /// Call it before a worker or an operator changes a job. No link replaces the state afterwards.
   void take_over();
+  /// The cursor stays below it.
+  Offset cursor_end() const { return window_.is_held() ? Offset{} : end_; }
 
   bool is_new = false;     ///< the log does not have its state yet
   bool is_active = false;  ///< this broker's catalog has its ID
@@ -83,12 +88,18 @@ class QueueReader {
   void report_deaths();
   /// Records below it are not worth waiting for.
   Offset prompt_start() const { return cache_.awaits_archive() ? local_start_ : Offset{}; }
+  /// Holds the window while a queue that replaces jobs cannot use the index of keys.
+  void follow_keys();
   void fill_window();
+  /// Of the next response. It may have no available job yet.
+  PriorityShares::Choice choose_priority(PriorityShares::HasJobs& has_jobs);
+  /// False if the job is gone or must wait, and so is no longer available.
+  bool check_current(const RecordChunk& chunk, const RecordChunk::Record* record, Offset offset);
   /// What the cache should read next, from `begin` on.
   std::optional<RecordCache::Wanted> next_read(Offset begin, std::optional<Offset> dying);
   void lock(Offset offset, DeliveryWindow::Member member, const Budget& budget, Taken& taken);
-  void take_from(const RecordChunk& chunk, DeliveryWindow::Member member, Budget& budget,
-                 Taken& taken);
+  void take_from(const RecordChunk& chunk, PriorityShares::Choice& choice,
+                 DeliveryWindow::Member member, Budget& budget, Taken& taken);
 
   QueueContext& context_;
   const store::ReplicaSpec& spec_;
@@ -99,6 +110,8 @@ class QueueReader {
   RecordCache cache_;
   DeadLetters dead_letters_;
   GrowthWatch growth_{context_, spec_, name_, window_};
+  Replacements replacements_{context_, spec_.uid};
+  std::string key_problem_;  ///< why the window is held
   Offset end_;  ///< of what the queue may read
   Offset high_watermark_;
   Offset local_start_;  ///< 0 unless the archive has the records below it

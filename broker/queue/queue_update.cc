@@ -7,10 +7,11 @@
 namespace strandlog::broker {
 namespace {
 
-constexpr uint8_t kWholeUpdate = 1, kExtendedUpdate = 2, kCopiedUpdate = 4, kScheduledUpdate = 8;
+constexpr uint8_t kWholeUpdate = 1, kExtendedUpdate = 2, kCopiedUpdate = 4, kScheduledUpdate = 8,
+                  kPagedUpdate = 16;
+constexpr uint8_t kPagesKnowKeys = 1, kPagesKnowPriorities = 2, kPagesAreMixed = 4;
 constexpr uint8_t kKeylessSpan = 1, kSpanPrecedesKeyed = 2;
 constexpr uint8_t kStatusWithOwnDelay = 6, kStatusWithDelayLength = 7;
-constexpr uint8_t kMaxDelayBits = 62;
 
 Error malformed_queue_entry() { return {Code::kCorruption, "malformed delivery state"}; }
 
@@ -18,8 +19,8 @@ void write_delivery_range(store::FieldWriter& writer, const QueueUpdate& update,
                           const DeliveryRange& range) {
   writer.varint(range.begin.value - update.start.value);
   writer.varint(range.end.value - range.begin.value);
-  if (range.own_delay_bits != 0) {
-    writer.number(kStatusWithDelayLength).number(range.own_delay_bits);
+  if (range.delay_bits != 0) {
+    writer.number(kStatusWithDelayLength).number(range.delay_bits);
   } else {
     writer.number(range.has_own_delay ? kStatusWithOwnDelay : static_cast<uint8_t>(range.status));
   }
@@ -76,6 +77,28 @@ void write_schedule(store::FieldWriter& writer, const QueueUpdate& update) {
   for (const OffsetSet::Word& word : update.behind) writer.varint(word.number).number(word.bits);
 }
 
+void write_paging(store::FieldWriter& writer, const QueueUpdate& update) {
+  const auto& [facts, pages, changes] = *update.paging;
+  writer.number<uint8_t>((facts.keys ? kPagesKnowKeys : 0) |
+                         (facts.priorities ? kPagesKnowPriorities : 0) |
+                         (facts.is_mixed ? kPagesAreMixed : 0));
+  const auto write_bytes = [&](ByteView bytes) { writer.varint(bytes.size()).raw(bytes); };
+  write_bytes(encode_rows(update.ranges));
+  for (size_t part = 0; part < kPagedParts && !update.is_whole; ++part)
+    write_bytes(encode_rows(changes[part]));
+  for (size_t part = 0; part < kPagedParts && update.is_whole; ++part) {
+    writer.varint(pages[part].size());
+    Offset at;
+    for (const StoredPage& page : pages[part]) {
+      writer.varint(page.begin.value - at.value).varint(page.end.value - page.begin.value);
+      writer.varint(page.entry.value);
+      at = page.end;
+      if (page.entry == Index{}) write_bytes(page.bytes);
+      if (page.entry != Index{}) writer.number(page.crc);
+    }
+  }
+}
+
 /// After a malformed field, it reads no further list items.
 class UpdateReader {
  public:
@@ -86,7 +109,8 @@ class UpdateReader {
 
   QueueUpdate update() {
     QueueUpdate update{std::string(text_of(reader_.blob())), Index{reader_.varint()}, false, {}};
-    const uint8_t flags = byte(kWholeUpdate | kExtendedUpdate | kCopiedUpdate | kScheduledUpdate);
+    const uint8_t flags =
+        byte(kWholeUpdate | kExtendedUpdate | kCopiedUpdate | kScheduledUpdate | kPagedUpdate);
     update.is_whole = (flags & kWholeUpdate) != 0;
     update.start = Offset{number()};
     update.dead = reader_.varint();
@@ -103,6 +127,10 @@ class UpdateReader {
         return OffsetSet::Word{number(), reader_.number<uint64_t>()};
       });
       is_valid_ &= is_extended && update.schedule.id != 0;
+    }
+    if ((flags & kPagedUpdate) != 0) {
+      is_valid_ &= is_extended && update.extension->dead.empty() && update.ranges.empty();
+      read_paging(update);
     }
     return update;
   }
@@ -139,8 +167,8 @@ class UpdateReader {
     DeliveryRange range{start.plus(begin.value), start.plus(end.value)};
     range.has_own_delay = status >= kStatusWithOwnDelay;
     if (status == kStatusWithDelayLength) {
-      range.own_delay_bits = byte(kMaxDelayBits);
-      is_valid_ &= range.own_delay_bits != 0;
+      range.delay_bits = byte(DeliveryRange::kMaxDelayBits);
+      is_valid_ &= range.delay_bits != 0;
     }
     range.status = range.has_own_delay ? Status::kRetry : static_cast<Status>(status);
     if (range.status == Status::kDone) return range;
@@ -187,6 +215,43 @@ class UpdateReader {
             Offset{number()}};
   }
 
+  ByteView bytes() { return reader_.raw(reader_.varint()); }
+  std::vector<DeliveryRange> rows() {
+    auto rows = decode_rows(bytes());
+    is_valid_ &= rows.has_value();
+    return std::move(rows).value_or(std::vector<DeliveryRange>());
+  }
+
+  StoredPage page(Offset& at) {
+    const auto [gap, end] = offsets();
+    StoredPage page{at.plus(gap.value), at.plus(end.value), Index{number()}};
+    is_valid_ &= gap < end && page.end.value < store::kMaxNumber;
+    at = page.end;
+    if (page.entry != Index{}) {
+      page.crc = reader_.number<uint32_t>();
+    } else {
+      const ByteView own = bytes();
+      page.bytes.assign(own.begin(), own.end());
+    }
+    return page;
+  }
+
+  void read_paging(QueueUpdate& update) {
+    QueueUpdate::Paging& paging = update.paging.emplace();
+    const uint8_t facts = byte(kPagesKnowKeys | kPagesKnowPriorities | kPagesAreMixed);
+    paging.facts = {(facts & kPagesKnowKeys) != 0, (facts & kPagesKnowPriorities) != 0,
+                    (facts & kPagesAreMixed) != 0};
+    update.ranges = rows();
+    for (size_t part = 0; part < kPagedParts; ++part) {
+      Offset at;
+      if (update.is_whole) paging.pages[part] = list([&] { return page(at); });
+      if (!update.is_whole) paging.changes[part] = rows();
+      is_valid_ &= std::ranges::all_of(paging.changes[part], [](const DeliveryRange& row) {
+        return row.status <= DeliveryRange::Status::kRetry && row.end.value < store::kMaxNumber;
+      });
+    }
+  }
+
   QueueUpdate::Extension extension() {
     const auto partitions = [this] { return static_cast<uint32_t>(number(UINT32_MAX)); };
     return {time(),
@@ -198,7 +263,7 @@ class UpdateReader {
             list([this] { return span(); }),
             list([this] { return key(); }),
             list([this] {
-              return DeadJobs::Change{offsets(), byte(1) != 0};
+              return QueueUpdate::DeadChange{offsets(), byte(1) != 0};
             }),
             list([this] {
               return DeadHold{Offset{number()}, time()};
@@ -215,16 +280,19 @@ std::vector<uint8_t> encode_queue_updates(const std::vector<QueueUpdate>& update
   store::FieldWriter writer;
   for (const QueueUpdate& update : updates) {
     writer.blob(view_of(update.queue)).varint(update.id.value);
-    writer.number<uint8_t>((update.is_whole ? kWholeUpdate : 0) |
-                           (update.extension ? kExtendedUpdate : 0) |
-                           (update.origin.link != 0 ? kCopiedUpdate : 0) |
-                           (update.schedule.id != 0 ? kScheduledUpdate : 0));
-    writer.varint(update.start.value).varint(update.dead).varint(update.ranges.size());
-    for (const DeliveryRange& range : update.ranges) write_delivery_range(writer, update, range);
+    writer.number<uint8_t>(
+        (update.is_whole ? kWholeUpdate : 0) | (update.extension ? kExtendedUpdate : 0) |
+        (update.origin.link != 0 ? kCopiedUpdate : 0) |
+        (update.schedule.id != 0 ? kScheduledUpdate : 0) | (update.paging ? kPagedUpdate : 0));
+    writer.varint(update.start.value).varint(update.dead);
+    writer.varint(update.paging ? 0 : update.ranges.size());
+    for (size_t i = 0; i < update.ranges.size() && !update.paging; ++i)
+      write_delivery_range(writer, update, update.ranges[i]);
     if (update.extension) write_extension(writer, *update.extension);
     if (update.origin.link != 0)
       writer.varint(update.origin.link).number<uint8_t>(update.origin.is_taken_over ? 1 : 0);
     if (update.schedule.id != 0) write_schedule(writer, update);
+    if (update.paging) write_paging(writer, update);
   }
   return writer.take();
 }

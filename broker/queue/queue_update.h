@@ -1,6 +1,7 @@
 // QueueUpdate: one queue's part of a log entry. Byte format: store/format.md, "Delivery state".
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
 #include <vector>
@@ -8,46 +9,12 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/version.h"
-#include "broker/queue/dead_jobs.h"
+#include "broker/queue/paged_jobs.h"
 #include "broker/queue/parked_keys.h"
 #include "broker/queue/parked_spans.h"
 #include "broker/queue/schedule.h"
 
 namespace strandlog::broker {
-
-struct DeliveryRange {
-  enum class Status : uint8_t {
-    kDone = 0,
-    kRetry = 1,
-    kRejected = 2,
-    kExhausted = 3,
-    kLocked = 4,
-    kUnreadableTime = 5  ///< only in an extended update
-  };
-  Offset begin, end;
-  Status status = Status::kDone;
-  uint16_t deliveries = 0;
-  int64_t retry_at_ms = 0;  ///< in cluster time
-  uint64_t member = 0;      ///< with kLocked
-  // Only an extended update has these.
-  uint16_t excused = 0;        ///< deliveries that were no failure of the job
-  uint8_t abandons = 0;        ///< deliveries in a row that ended without an acknowledgement
-  bool has_own_delay = false;  ///< with kRetry, from feature level 22: a worker chose the time
-  /// From level 23: that delay was below 2^bits ms. 0: unknown. It limits the wait if the
-  /// clock that gave `retry_at_ms` was ahead.
-  uint8_t own_delay_bits = 0;
-  bool operator==(const DeliveryRange&) const = default;
-
-  /// The records wait for the dead-letter topic.
-  bool is_dying() const {
-    return status == Status::kRejected || status == Status::kExhausted ||
-           status == Status::kUnreadableTime;
-  }
-  bool is_continued_by(const DeliveryRange& next) const {
-    return next == DeliveryRange{end,    next.end, status,   deliveries,    retry_at_ms,
-                                 member, excused,  abandons, has_own_delay, own_delay_bits};
-  }
-};
 
 /// An ordered queue's topic grew to so many partitions when this one ended at `offset`.
 struct Growth {
@@ -72,7 +39,29 @@ struct QueueOrigin {
   bool is_unchanged_copy() const { return link != 0 && !is_taken_over; }
 };
 
+/// What the paged jobs that are not unread know of their records.
+struct PagedFacts {
+  bool keys = false, priorities = false;
+  bool is_mixed = false;  ///< some know other facts, or some were lost
+  bool operator==(const PagedFacts&) const = default;
+};
+
+/// The three PagedJobs of a state, in the order in which they are stored.
+enum PagedPart : uint8_t { kPagedWaiting, kPagedDead, kPagedWithdrawn, kPagedParts };
+
 struct QueueUpdate {
+  struct DeadChange {
+    wire::JobRange range;
+    bool is_dead = true;
+    bool operator==(const DeadChange&) const = default;
+  };
+  /// From feature level 24. Only a whole update has pages, and only another one has changes.
+  struct Paging {
+    PagedFacts facts = {};
+    std::array<std::vector<StoredPage>, kPagedParts> pages = {};
+    std::array<std::vector<DeliveryRange>, kPagedParts> changes = {};
+    bool operator==(const Paging&) const = default;
+  };
   /// From feature level 15. The spans, keys and dead jobs are changes, and the rest replaces what
   /// was there.
   struct Extension {
@@ -82,7 +71,7 @@ struct QueueUpdate {
     std::vector<Growth> growths = {};
     std::vector<ParkedSpan> spans = {};
     std::vector<ParkedKey> keys = {};
-    std::vector<DeadJobs::Change> dead = {};
+    std::vector<DeadChange> dead = {};  ///< empty with Paging
     std::vector<DeadHold> dead_holds = {};
     bool operator==(const Extension&) const = default;
   };
@@ -98,6 +87,7 @@ struct QueueUpdate {
   /// From feature level 22, and only with an extension. An ID of 0 is not stored.
   ScheduleHead schedule = {};
   std::vector<OffsetSet::Word> behind = {};  ///< changes
+  std::optional<Paging> paging = {};         ///< only with an extension
   bool operator==(const QueueUpdate&) const = default;
 };
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <span>
 
-#include "base/ids.h"
+#include "wire/queue/messages.h"
 
 namespace strandlog::broker {
 
@@ -12,6 +12,7 @@ struct QueuedRecord {
   /// In place of a time: its header has none, or this broker cannot decode its batch. Another
   /// leader may have parked a record of the second kind, so it is released wherever it is met.
   static constexpr int64_t kUnreadableTime = -1, kUndecodable = -2;
+  static constexpr uint8_t kUnreadablePriority = wire::kPriorities;
 
   Offset offset;
   uint64_t key = 0;  ///< a hash; 0: it has none
@@ -20,6 +21,9 @@ struct QueuedRecord {
   uint32_t bytes = 0;
   uint32_t batch = 0;     ///< in its RecordChunk
   uint32_t position = 0;  ///< in the batch's uncompressed records
+  uint32_t key_position = 0, key_bytes = 0;  ///< there too
+  uint8_t priority = wire::kDefaultPriority;
+  bool is_tombstone = false;  ///< it has a key and no value
 };
 
 /// Every job that the log has in [begin, end), in order.

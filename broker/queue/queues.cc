@@ -17,10 +17,17 @@ constexpr size_t kQueuePassesPerTurn = 2;
 
 class QueueService final : public Queues {
  public:
-  QueueService(const ShardContext& context, PartitionLog& log, EntrySizes& sizes, JobPool* pool)
-      : context_{context, log, pool}, indexes_(context_, sizes) {
-    context.replicas.trim_gate().set_queue_snapshot_writer([this](Replica& replica) {
-      return partitions_.open(replica).queues->write_snapshot(replica);
+  QueueService(const ShardContext& context, PartitionLog& log, EntrySizes& sizes, KeyIndexes& keys,
+               JobPool* pool)
+      : pages_(context.state_store, context.store.boot_id().value,
+               context.config.queues.memory_bytes),
+        context_{context, log, keys, pages_, pool},
+        indexes_(context_, sizes) {
+    context.replicas.trim_gate().set_queue_keeper([this](Replica& replica, Index last) {
+      const auto led = replica.stored->queue_entries.list.empty()
+                           ? partitions_.find(replica.spec.uid)
+                           : partitions_.open(replica);
+      return led.queues ? led.queues->keep_state(replica, last) : Result<void>();
     });
     context.replicas.set_before_transfer([this](Replica& replica) {
       if (const auto led = partitions_.find(replica.spec.uid); led.queues)
@@ -37,6 +44,14 @@ class QueueService final : public Queues {
   }
   void handle(const ReplyTo& to, wire::QueueOffsetsRequest request, uint32_t deadline_ms) override {
     offsets_.handle(to, std::move(request), deadline_ms);
+  }
+
+  std::optional<std::string> find_broken_invariant() override {
+    for (auto& [uid, partition] : partitions_.all()) {
+      auto broken = partition.find_broken_invariant();
+      if (broken && !pages_.failure()) return broken;
+    }
+    return std::nullopt;
   }
 
   void on_read(const store::ReadDone& event) override {
@@ -58,6 +73,7 @@ class QueueService final : public Queues {
     }
     indexes_.tick();
     offsets_.advance(true);
+    keep_pages();
     if (context_.turn.now < next_metrics_) return;
     next_metrics_ = context_.turn.now.plus_ms(kQueueMetricsMs);
     update_metrics();
@@ -100,6 +116,7 @@ class QueueService final : public Queues {
     }
     offsets_.advance(false);
     wake_starved();
+    keep_pages();
   }
 
   void expire() override { fetches_.expire(); }
@@ -127,6 +144,24 @@ class QueueService final : public Queues {
     }
   }
 
+  void keep_pages() {
+    if (const std::optional<Error> failure = pages_.failure()) {
+      page_problem_ = failure->text;
+      partitions_.open_again();
+      pages_.recover();
+    }
+    if (context_.turn.now < spill_again_) return;
+    const Result<void> spilled = pages_.spill();
+    if (spilled.ok() || spilled.error().code == Code::kBusy) return;
+    spill_again_ = context_.turn.now.plus_ms(kQueueMetricsMs);
+    report_pages(spilled.error().text);
+  }
+
+  void report_pages(const std::string& why) {
+    context_.reporter.conditions().raise(condition_kind("queue-index-failing"),
+                                         "keeps the pages of its queues in memory: " + why);
+  }
+
   void wake_starved() {
     std::set<Uid>& starved = context_.starved;
     for (uint64_t reads = context_.reads; reads < QueueContext::kMaxReads && !starved.empty();
@@ -148,15 +183,19 @@ class QueueService final : public Queues {
         if (!reader.is_stalled()) continue;
         ++stalled;
         context_.raise(condition_kind("queue-stalled"), "cannot reach the later jobs", name,
-                       partition.spec());
+                       partition.spec(), reader.stall_cause());
       }
     }
+    if (!page_problem_.empty()) report_pages(page_problem_);
     metrics.counters[counter_name("queue_stalled_partitions")] = stalled;
     metrics.counters[counter_name("queue_parked_partitions")] = fetches_.sessions().partitions();
     metrics.counters[counter_name("queue_window_records")] = context_.window_records;
     metrics.counters[counter_name("queue_cache_bytes")] = context_.cached_bytes;
   }
 
+  PageCache pages_;
+  std::string page_problem_;  ///< why it no longer uses the state store
+  Time spill_again_;
   QueueContext context_;
   JobIndexes indexes_;
   QueuePartitions partitions_{context_};
@@ -171,8 +210,8 @@ class QueueService final : public Queues {
 }  // namespace
 
 std::unique_ptr<Queues> Queues::create(const ShardContext& context, PartitionLog& log,
-                                       EntrySizes& sizes, JobPool* pool) {
-  return std::make_unique<QueueService>(context, log, sizes, pool);
+                                       EntrySizes& sizes, KeyIndexes& keys, JobPool* pool) {
+  return std::make_unique<QueueService>(context, log, sizes, keys, pool);
 }
 
 }  // namespace strandlog::broker

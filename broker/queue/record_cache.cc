@@ -15,8 +15,7 @@ constexpr size_t kMaxDueBytes = 2u << 20;
 constexpr uint32_t kAwaitDueDownloadMs = 2000;
 
 bool has_available(const RecordChunk& chunk, const DeliveryWindow& window) {
-  const auto next = window.available().lower_bound(chunk.begin());
-  return next != window.available().end() && *next < chunk.end();
+  return window.slots().has_available(chunk.begin(), chunk.end());
 }
 }  // namespace
 
@@ -151,7 +150,7 @@ void RecordCache::insert(RecordChunk chunk, bool is_for_due_jobs, const Delivery
   const auto rank = [&](const Chunks::value_type& one) {
     const RecordChunk& cached = one.second.chunk;
     return std::pair(!has_available(cached, window) &&
-                         !window.has_unread(cached.begin(), one.first) &&
+                         !window.slots().has_unread(cached.begin(), one.first) &&
                          one.first <= window.cursor(),
                      one.first);
   };

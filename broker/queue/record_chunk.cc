@@ -40,12 +40,16 @@ bool apply_headers(const RecordChunk::Input& input, const std::vector<HeaderView
       const std::optional<int64_t> ms = parse_not_before(value);
       is_readable &= ms.has_value();
       record.not_before_ms = std::max(record.not_before_ms, ms.value_or(0));
+    } else if (header.key == wire::kPriorityHeader) {
+      record.priority = wire::parse_priority(value).value_or(QueuedRecord::kUnreadablePriority);
     } else if (header.key == wire::kOnlyQueueHeader && value.starts_with(input.topic + "/") &&
                value.substr(input.topic.size() + 1) != input.queue) {
       return false;
     }
   }
   if (!is_readable && !is_letter) record.not_before_ms = QueuedRecord::kUnreadableTime;
+  if (is_letter && record.priority == QueuedRecord::kUnreadablePriority)
+    record.priority = wire::kDefaultPriority;
   return true;
 }
 
@@ -105,7 +109,12 @@ void RecordChunk::add_batch(const Input& input, const EntryHeader& entry, Bytes 
         static_cast<uint32_t>(view.encoded_headers.data() + view.encoded_headers.size() - first);
     Record record{view.offset, 0, 0, entry.append_time_ms, next - position, number, position};
     position = next;
-    if (view.key) record.key = wire::queue_hash(text_of(*view.key)) | 1U;
+    if (view.key) {
+      record.key = wire::queue_hash(text_of(*view.key)) | 1U;
+      record.key_bytes = static_cast<uint32_t>(view.key->size());
+      if (!view.key->empty()) record.key_position = static_cast<uint32_t>(view.key->data() - first);
+      record.is_tombstone = !view.value;
+    }
     headers.clear();
     decode_headers(view, kMaxHeadersRead, headers);
     if (view.offset >= begin_ && apply_headers(input, headers, record)) records_.push_back(record);

@@ -42,6 +42,10 @@ class RecordChunk {
   std::span<const Record> records_from(Offset offset) const;
   /// Null if the offset has no record.
   const Record* find(Offset offset) const;
+  /// Requires that the record has one.
+  std::string_view key_of(const Record& record) const {
+    return batches_[record.batch].records.text().substr(record.key_position, record.key_bytes);
+  }
   /// A batch with these records, which must ascend and be of one stored batch. It is the stored
   /// batch if that is no larger.
   Bytes pack(std::span<const Record* const> records) const;

@@ -54,6 +54,7 @@ struct Replica {
   Offset offset_floor;               ///< CatalogPartition::offset_floor
   std::optional<Offset> indexed_to;  ///< the end of its index of keys, if it is keeping one
   bool is_indexing = false;          ///< that index is far behind the log
+  uint64_t queue_page_bytes = 0;     ///< of a leader: the entries whose pages its queues need
   uint64_t uncommitted_bytes = 0;
   struct Uncommitted {
     Index index;

@@ -115,13 +115,33 @@ Result<void> TrimGate::check(const Replica& leader, const Proposal& proposal) co
   return {};
 }
 
-Result<void> TrimGate::propose(Replica& leader, const Proposal& proposal) {
+// A trim of all records would each time also take the pages that were moved for the one before.
+void TrimGate::keep_moved_state(const Replica& leader, Proposal& proposal) const {
+  const auto awaiting = awaiting_queues_.find(leader.spec.uid);
+  if (awaiting == awaiting_queues_.end() || proposal.prefix) return;
+  const store::LogPoint& end = awaiting->second;
+  store::LogStart& start = proposal.start;
+  if (end.next_offset != start.offset || end.index >= start.index ||
+      end.index <= leader.stored->start.index || !leader.stored->knows_configuration_at(end.index))
+    return;
+  start.index = end.index;
+  start.term = end.term;
+  start.chain = end.chain;
+}
+
+Result<void> TrimGate::propose(Replica& leader, Proposal proposal) {
+  keep_moved_state(leader, proposal);
   TRY(check(leader, proposal));
   const store::ReplicaState& log = *leader.stored;
-  const store::QueueEntries& queues = log.queue_entries;
-  if (!queues.list.empty() && queues.newest_snapshot().index <= proposal.start.index &&
-      !is_mutant(Mutant::kTrimWithoutQueueSnapshot))
-    TRY(write_queue_snapshot_(leader));
+  if (keep_queues_ && !is_mutant(Mutant::kTrimWithoutQueueSnapshot)) {
+    store::LogPoint& end = awaiting_queues_[leader.spec.uid];
+    end.index = proposal.start.index;
+    end.term = proposal.start.term;
+    end.next_offset = proposal.start.offset;
+    end.chain = proposal.start.chain;
+    TRY(keep_queues_(leader, end.index));
+    awaiting_queues_.erase(leader.spec.uid);
+  }
   const Offset from = first_kept(log.start, log.prefix);
   const Offset to = first_kept(proposal.start, proposal.prefix);
   store::LogStart start = proposal.start;
@@ -155,6 +175,7 @@ bool TrimGate::delays_removal(const Replica& replica) {
 void TrimGate::on_closed(Uid uid) {
   holds_.erase(uid);
   delayed_since_.erase(uid);
+  awaiting_queues_.erase(uid);
 }
 
 }  // namespace strandlog::broker

@@ -49,7 +49,7 @@ struct ExpiryRule {
 /// - At most one trim is pending, and it was planned for the start that it replaces.
 /// - The first readable offset never falls, except while a restore builds the log.
 /// - From feature level 24, a trim carries the times of all records that the log has lost.
-/// - The log keeps the configuration at its start, and a snapshot of its queues.
+/// - The log keeps the configuration at its start, and a snapshot of its queues with all its pages.
 class TrimGate {
  public:
   struct Proposal {
@@ -94,7 +94,7 @@ class TrimGate {
 
   /// Appends the trim entry. kBusy: it is stale, held or too early, and may be planned again.
   /// kConflict: it would break an invariant. Otherwise as Replicas::propose().
-  Result<void> propose(Replica& leader, const Proposal& proposal);
+  Result<void> propose(Replica& leader, Proposal proposal);
 
   /// It gives the part of the rule that the catalog and the clock decide.
   using TopicRule = std::function<ExpiryRule(const Replica&)>;
@@ -119,10 +119,9 @@ class TrimGate {
   using TimesFinder = std::function<std::optional<DeletedTimes>(const Replica&, Offset)>;
   void set_times_finder(TimesFinder finder) { find_times_ = std::move(finder); }
 
-  using QueueSnapshotWriter = std::function<Result<void>(Replica&)>;
-  void set_queue_snapshot_writer(QueueSnapshotWriter writer) {
-    write_queue_snapshot_ = std::move(writer);
-  }
+  /// It appends what the log's queues need of the entries up to an index. kBusy: ask again.
+  using QueueKeeper = std::function<Result<void>(Replica&, Index)>;
+  void set_queue_keeper(QueueKeeper keeper) { keep_queues_ = std::move(keeper); }
 
   // ---- for Replicas
   /// Asked in each turn while a committed trim waits.
@@ -132,16 +131,18 @@ class TrimGate {
 
  private:
   Result<void> check(const Replica& leader, const Proposal& proposal) const;
+  void keep_moved_state(const Replica& leader, Proposal& proposal) const;
   bool is_held(const Replica& leader, const Proposal& proposal, Offset kept) const;
 
   Replicas& replicas_;
   const Time& now_;
   std::map<Uid, std::vector<Hold>> holds_;
   std::map<Uid, Time> delayed_since_;
+  std::map<Uid, store::LogPoint> awaiting_queues_;  ///< the end of a trim that the keeper holds up
   TopicRule topic_rule_;
   KeyRule key_rule_;
   TimesFinder find_times_;
-  QueueSnapshotWriter write_queue_snapshot_;
+  QueueKeeper keep_queues_;
 };
 
 }  // namespace strandlog::broker

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "client/rpc/error.h"
+#include "wire/keys/placement.h"
 
 namespace strandlog::client {
 namespace {
@@ -299,6 +300,14 @@ Result<TopicSummary> AdminCore::find_topic(const std::string& name) {
   if (!answer.ok()) return answer.error();
   if (answer->topics.empty() || answer->topics.front().error) return no_topic(name, *answer);
   return summary_of(answer->topics.front());
+}
+
+Result<TopicPartition> AdminCore::partition_of_key(const JobKey& job) {
+  ASSIGN(const auto answer, metadata(about_topic(job.topic)));
+  if (answer.topics.empty() || answer.topics.front().error) return no_topic(job.topic, answer);
+  const wire::KeyPlacement placement{wire::partitioner_named(answer.topics.front().key_partitioner),
+                                     summary_of(answer.topics.front()).partitions};
+  return TopicPartition{job.topic, static_cast<int32_t>(placement.partition_of(job.key))};
 }
 
 Result<TopicDescription> AdminCore::describe_topic(const std::string& name) {

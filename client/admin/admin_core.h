@@ -99,6 +99,10 @@ class AdminCore {
   Result<RedriveResult> redrive_queue(const std::string& name, const std::vector<JobRange>& jobs);
   Result<void> forget_expired_jobs(const std::string& queue, const std::vector<JobRange>& expired);
   Result<QueueDescription> rewind_queue(const QueueRewind& rewind);
+  Result<FoundJob> change_job(const std::string& queue, wire::QueueOffsetsRequest::Action action,
+                              const JobPosition& job, const std::optional<std::string>& key = {});
+  Result<FoundJob> change_job(const std::string& queue, wire::QueueOffsetsRequest::Action action,
+                              const JobKey& job);
   Result<uint64_t> purge_queue(const std::string& name, bool purges_dead);
   Result<BrokerStatus> broker_status(const std::string& address);
   Result<BrokerEvents> broker_events(const std::string& address, EventCursor after);
@@ -155,6 +159,18 @@ class AdminCore {
   };
   using QueueResults = std::map<TopicPartition, wire::QueueOffsetsAnswer::Item>;
   Result<FoundQueue> find_queue(const std::string& name);
+  Result<TopicPartition> partition_of_key(const JobKey& job);
+  /// The share.auto.offset.reset of a new queue that has not chosen one.
+  Result<std::string> choose_queue_start(const QueueSpec& spec);
+  /// Turns on the topics' indexes, if the configs need them.
+  /// Returns the topics that it has changed.
+  Result<std::vector<std::string>> index_keys_for(const std::map<std::string, std::string>& configs,
+                                                  const std::vector<std::string>& topics);
+  /// Undoes that if `error` is a refusal.
+  Error drop_indexes(const std::vector<std::string>& topics, Error error);
+  /// Lists the expired jobs that the leader's first response had no room for.
+  Result<void> list_expired(const FoundQueue& queue, const TopicPartition& where,
+                            wire::QueueOffsetsAnswer::Item& result);
   Result<QueueDescription> describe_queue(const FoundQueue& queue);
   /// Sends `request` with the queue's items to their leaders.
   Result<QueueResults> ask_queue(const FoundQueue& queue, wire::QueueOffsetsRequest request);

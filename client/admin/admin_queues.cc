@@ -1,9 +1,11 @@
 // AdminCore: queues.
 #include <algorithm>
 
+#include "base/option_types.h"
 #include "client/admin/admin_core.h"
 #include "client/lookup/coordinator.h"
 #include "client/lookup/leader_rounds.h"
+#include "client/lookup/offset_lookup.h"
 
 namespace strandlog::client {
 namespace {
@@ -15,7 +17,7 @@ QueueProgress progress_of(const QueueCounts& counts) {
 }
 
 QueueDescription queue_of(const wire::DescribeQueuesAnswer::Queue& queue) {
-  return {{queue.name, queue.topics, queue.configs}, queue.member_count};
+  return {{queue.name, queue.topics, queue.configs}, queue.member_count, {}, {}, queue.id};
 }
 
 using QueueAction = wire::QueueOffsetsRequest::Action;
@@ -50,6 +52,56 @@ JobRange job_range_of(const TopicPartition& where, const wire::JobRange& range) 
 
 }  // namespace
 
+// The topics are empty, so the records that arrive during the creation are jobs too.
+Result<std::string> AdminCore::choose_queue_start(const QueueSpec& spec) {
+  std::vector<TopicPartition> partitions;
+  for (const std::string& topic : spec.topics) {
+    ASSIGN(const TopicSummary found, find_topic(topic));
+    for (uint32_t number = 0; number < found.partitions; ++number)
+      partitions.push_back({topic, static_cast<int32_t>(number)});
+  }
+  ASSIGN(const auto ends, look_up_ends(port_, partitions, timeouts_.request_ms));
+  for (const auto& [where, log] : ends) {
+    if (log.start == log.end) continue;
+    if (find_queue(spec.name).ok())
+      return public_error(strandlog::Code::kConflict, "queue \"" + spec.name + "\" exists already");
+    return public_error(
+        strandlog::Code::kInvalidArgument,
+        "topic " + where.topic +
+            " has records: `--from start` runs them as jobs, and `--from end` skips them (" +
+            wire::kQueueReset + "=earliest or latest)");
+  }
+  return std::string("earliest");
+}
+
+Result<std::vector<std::string>> AdminCore::index_keys_for(
+    const std::map<std::string, std::string>& configs, const std::vector<std::string>& topics) {
+  const auto replaces = configs.find(wire::kQueueReplacesByKey);
+  std::vector<std::string> indexed;
+  if (replaces == configs.end() || lowercase(replaces->second) != "true") return indexed;
+  for (const std::string& topic : topics) {
+    const auto found = find_topic(topic);
+    if (!found.ok() || found->has_key_index) continue;
+    auto changed = alter_topic({topic, {{"key.index", "true"}}});
+    if (!changed.ok()) {
+      Error error = changed.error();
+      error.text = "cannot set key.index=true on topic " + topic + ": " + error.text;
+      return drop_indexes(indexed, error);
+    }
+    indexed.push_back(topic);
+  }
+  return indexed;
+}
+
+// With misplaced keys, an index makes its topic refuse the records of its producers.
+Error AdminCore::drop_indexes(const std::vector<std::string>& topics, Error error) {
+  for (const std::string& topic : topics) {
+    if (error.code != Code::kInvalidArgument || !alter_topic({topic, {}, {"key.index"}}).ok())
+      error.text += "; topic " + topic + " now has key.index=true";
+  }
+  return error;
+}
+
 Result<QueueDescription> AdminCore::create_queue(const QueueSpec& spec) {
   if (spec.topics.empty())
     return public_error(strandlog::Code::kInvalidArgument, "a queue needs a topic");
@@ -58,14 +110,20 @@ Result<QueueDescription> AdminCore::create_queue(const QueueSpec& spec) {
   }
   wire::AlterQueueRequest request{spec.name, wire::AlterQueueRequest::Action::kCreate, spec.topics,
                                   spec.configs};
+  if (!spec.configs.contains(wire::kQueueReset)) {
+    ASSIGN(request.configs[wire::kQueueReset], choose_queue_start(spec));
+  }
   // Kafka's default would deliver the jobs of aborted transactions.
-  request.configs.insert({{"share.auto.offset.reset", "latest"},
-                          {"share.isolation.level", "read_committed"},
-                          {"share.key.order.enable", "false"}});
+  request.configs.insert(
+      {{wire::kQueueIsolation, "read_committed"}, {wire::kQueueKeyOrder, "false"}});
+  std::vector<std::string> indexed;
+  if (spec.configs.contains(wire::kQueueReplacesByKey) && !find_queue(spec.name).ok()) {
+    ASSIGN(indexed, index_keys_for(spec.configs, spec.topics));
+  }
   const auto created = ask_coordinator(port_, spec.name, request, timeouts_.request_ms, true);
   if (created.ok()) return describe_queue(spec.name);  // which fixes the start offsets
   if (created.error().code != Code::kConflict || created.error().written == Written::kNo)
-    return created.error();
+    return drop_indexes(indexed, created.error());
   auto found = describe_queue(spec.name);  // an earlier attempt may have created it
   if (found.ok() && std::ranges::is_permutation(found->topics, spec.topics) &&
       std::ranges::includes(found->configs, spec.configs))
@@ -145,11 +203,12 @@ Result<QueueDescription> AdminCore::describe_queue(const std::string& name) {
 Result<QueueDescription> AdminCore::alter_queue(const QueueChange& change) {
   auto found = find_queue(change.name);
   if (!found.ok()) return found.error();
+  ASSIGN(const auto indexed, index_keys_for(change.set, found->described.topics));
   const wire::ChangeConfigs request{
       {wire::ConfigEntity::Kind::kGroup, change.name}, change.set, change.unset};
   const auto done =
       body_of<wire::DoneAnswer>(port_.ask_any(request, timeouts_.request_ms, timeouts_.request_ms));
-  if (!done.ok()) return done.error();
+  if (!done.ok()) return drop_indexes(indexed, done.error());
   port_.require_catalog(done->catalog_index);
   found->catalog_index = done->catalog_index;  // the leaders respond when they have applied it
   auto& configs = found->described.configs;
@@ -189,9 +248,30 @@ Result<std::vector<JobDescription>> AdminCore::list_jobs(const std::string& queu
       jobs.push_back({job_range_of(where, one.offsets), one.count, static_cast<JobState>(one.state),
                       one.deliveries, one.failures, one.due_ms, holder.id, holder.client,
                       holder.host});
+      if (one.priority) jobs.back().priority = static_cast<int32_t>(*one.priority);
     }
   }
   return jobs;
+}
+
+Result<void> AdminCore::list_expired(const FoundQueue& queue, const TopicPartition& where,
+                                     wire::QueueOffsetsAnswer::Item& result) {
+  uint64_t listed = 0;
+  for (const wire::JobRange& range : result.expired) listed += range.end.value - range.begin.value;
+  FoundQueue rest{queue.described, queue.catalog_index};
+  while (listed < result.expired_jobs) {
+    const Offset from = result.expired.empty() ? Offset{} : result.expired.back().end;
+    std::vector<wire::JobRange>& ranges = rest.items[where].ranges = {};
+    for (const auto& [begin, end] : queue.items.at(where).ranges)
+      ranges.push_back({std::max(begin, from), std::min(end, result.expired_below)});
+    ASSIGN(const auto results,
+           ask_queue(rest, {.queue = {}, .action = QueueAction::kRevive, .pages_expired = true}));
+    const std::vector<wire::JobRange>& more = results.at(where).expired;
+    if (more.empty()) break;  // somebody has purged them
+    for (const wire::JobRange& range : more) listed += range.end.value - range.begin.value;
+    result.expired.insert(result.expired.end(), more.begin(), more.end());
+  }
+  return {};
 }
 
 Result<RedriveResult> AdminCore::redrive_queue(const std::string& name,
@@ -203,10 +283,14 @@ Result<RedriveResult> AdminCore::redrive_queue(const std::string& name,
     for (auto& [where, item] : found->items) item.ranges = {kAllJobs};
   }
   std::erase_if(found->items, [](const auto& one) { return one.second.ranges.empty(); });
-  const auto results = ask_queue(*found, queue_request(QueueAction::kRevive));
+  for (auto& [where, item] : found->items)
+    std::ranges::sort(item.ranges, {}, &wire::JobRange::begin);
+  auto results =
+      ask_queue(*found, {.queue = {}, .action = QueueAction::kRevive, .pages_expired = true});
   if (!results.ok()) return results.error();
   RedriveResult result;
-  for (const auto& [where, item] : *results) {
+  for (auto& [where, item] : *results) {
+    TRY(list_expired(*found, where, item));
     result.revived += item.changed;
     if (jobs.empty()) result.forgotten += item.forgotten;
     for (const wire::JobRange& range : item.expired)
@@ -255,6 +339,34 @@ Result<QueueDescription> AdminCore::rewind_queue(const QueueRewind& rewind) {
   if (dry_run) return before;
   TRY(ask_queue(chosen, {.queue = name, .resets = true, .skips_jobs = skips_jobs}));
   return describe_queue(found);
+}
+
+Result<FoundJob> AdminCore::change_job(const std::string& queue, QueueAction action,
+                                       const JobPosition& job,
+                                       const std::optional<std::string>& key) {
+  if (job.offset < 0)
+    return public_error(strandlog::Code::kInvalidArgument, "an offset cannot be negative");
+  ASSIGN(FoundQueue found, find_queue(queue));
+  if (!found.items.contains(job.where)) return not_in_queue(job.where);
+  found.items = {{job.where, {{}, Offset{static_cast<uint64_t>(job.offset)}}}};
+  wire::QueueOffsetsRequest request = queue_request(action);
+  request.is_by_key = key.has_value();
+  request.key = key.value_or("");
+  ASSIGN(const auto results, ask_queue(found, std::move(request)));
+  const wire::QueueOffsetsAnswer::Item& result = results.at(job.where);
+  if (result.found == wire::FoundJob::kNone)
+    return public_error(
+        strandlog::Code::kNotFound,
+        key ? "topic " + job.where.topic + " has no record with that key"
+            : partition_text(job.where) + " has no offset " + std::to_string(job.offset) + " yet");
+  return FoundJob{{job.where, static_cast<int64_t>(result.found_at.value)},
+                  static_cast<FoundJob::State>(static_cast<uint8_t>(result.found) - 1)};
+}
+
+Result<FoundJob> AdminCore::change_job(const std::string& queue, QueueAction action,
+                                       const JobKey& job) {
+  ASSIGN(const TopicPartition where, partition_of_key(job));
+  return change_job(queue, action, JobPosition{where}, job.key);
 }
 
 Result<uint64_t> AdminCore::purge_queue(const std::string& name, bool purges_dead) {

@@ -95,7 +95,9 @@ strandlog_test(broker_test
     coordinator/queue_group_test.cc
     queue/delivery_state_test.cc
     queue/delivery_window_test.cc
+    queue/job_identity_test.cc
     queue/not_before_test.cc
+    queue/paged_jobs_test.cc
     queue/queue_members_test.cc
     queue/schedule_test.cc
   DEPS strandlog_broker fake_disk)

@@ -8,7 +8,8 @@ endif()
 add_library(fuzz_world STATIC damage.cc repairs.cc runs.cc sample_store.cc)
 target_link_libraries(fuzz_world PUBLIC strandlog_flags fake_disk strandlog_store)
 
-set(queue_sources dead_jobs.cc delivery_state.cc job_page.cc not_before.cc parked_spans.cc queue_update.cc
+set(queue_sources delivery_range.cc page_cache.cc paged_jobs.cc paged_jobs_search.cc
+  paged_jobs_storing.cc state_loader.cc delivery_state.cc job_page.cc not_before.cc parked_spans.cc queue_update.cc
   schedule.cc)
 list(TRANSFORM queue_sources PREPEND ${PROJECT_SOURCE_DIR}/broker/queue/)
 set(link_sources copied_entries.cc fetched_batch.cc log_comparison.cc)

@@ -168,6 +168,15 @@ void add_log_states(std::vector<Seed>& seeds) {
   scheduled.schedule = {{.id = 7, .begin = {3}, .end = {90}, .released = {1000, {2}}, .count = 2}};
   scheduled.schedule.behind.insert({70});
   seeds.push_back({"queue_state", broker::encode_queue_updates({scheduled.whole("q", {})})});
+  scheduled.begin_paging();
+  for (size_t part = 0; part < broker::kPagedParts; ++part)
+    scheduled.paged(part).put({.begin = {4},
+                               .end = {5},
+                               .status = broker::DeliveryRange::Status::kRetry,
+                               .retry_at_ms = 9,
+                               .key = 3});
+  seeds.push_back({"queue_state", broker::encode_queue_updates(
+                                      {scheduled.whole("q", {}), scheduled.changes("q", {})})});
   for (const std::string_view time : {"2027-01-01T01:00:00.5+01:00", "1798761600000.25"})
     seeds.push_back({"queue_state", {time.begin(), time.end()}});
   broker::PageWriter pages;

@@ -299,6 +299,8 @@ class Cases {
             {request(Action::kForgetExpired), {describes, topic(kWrite)}},
             {{kSecretQueue, {{where, {}, {{{0}, {1}}}}}, false, 0, Action::kForgetExpired},
              {describes, group(kRead, std::string(kSecretQueue) + ".redrive"), topic(kWrite)}},
+            {request(Action::kMakeDue), {describes, topic(kWrite)}},
+            {request(Action::kCancel), {deletes, topic(kRead)}},
             {request(Action::kPurgeDead), {deletes, topic(kRead)}},
             {request(Action::kPurge), {deletes, topic(kRead)}}};
   }

@@ -41,6 +41,7 @@ add_library(sim STATIC
   network.cc
   plan.cc
   program.cc
+  identity_workload.cc
   job_workload.cc
   key_history.cc
   key_workload.cc
@@ -132,6 +133,8 @@ strandlog_test(sim_test
     undelete_test.cc
     voters_test.cc
     watch_test.cc
+    queue_identity_test.cc
+    queue_pages_test.cc
     queue_test.cc
     reminders_test.cc
     backup_test.cc

@@ -104,6 +104,8 @@ void SimBroker::turn(uint64_t boot) {
   Process& p = *process_;
   p.next_turn = Time{INT64_MAX};
   p.shard->run_once();
+  if (const auto broken = options_.violated ? p.shard->check_queues() : std::nullopt)
+    std::exchange(options_.violated, nullptr)("I74: " + host_ + ", " + *broken);
   if (std::exchange(p.looked_in, p.store->gathering()) != p.store->gathering()) {
     for (const auto& [uid, replica] : p.store->replicas()) {
       if (replica.life == store::Life::kDead) deleted_.insert(uid);

@@ -20,6 +20,15 @@
 
 namespace strandlog::sim {
 
+/// With these, a few jobs need pages, entries of pages, the state store and several messages.
+constexpr broker::QueueSizes kSmallQueues{.slots = 24,
+                                          .page_rows = 4,
+                                          .inline_bytes = 16,
+                                          .entry_bytes = 120,
+                                          .memory_bytes = 60,
+                                          .change_entries = 4,
+                                          .part_bytes = 400};
+
 /// A process's clock. It may run fast or slow; its wall part may jump, its monotonic part begins
 /// with the process and never does.
 class SimClock : public Clock {
@@ -64,6 +73,7 @@ class SimBroker {
     bool begins_anew = true;
     std::shared_ptr<SimBucket> bucket = {};
     Sources sources = {};
+    std::function<void(const std::string&)> violated = {};  ///< hears of broken invariants
   };
   /// All that it keeps. A copy is a backup.
   struct Directory {
@@ -170,6 +180,7 @@ class SimBroker {
   store::FakeDisk& disk() { return directory_.disk; }
   const store::FakeDisk& disk() const { return directory_.disk; }
   const store::MemoryStateStore& state() const { return directory_.state; }
+  store::MemoryStateStore& state() { return directory_.state; }
   /// The simulator has seen the replica marked as deleted.
   bool has_deleted(Uid replica) const { return deleted_.contains(replica); }
   /// Another word for each start.

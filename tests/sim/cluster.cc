@@ -75,6 +75,7 @@ void SimCluster::add_broker(size_t number, const Options& options) {
   }
   of.drift_ppm = options.clocks_drift ? dice_.between(-20'000, 20'000) : 0;
   of.disk.operation_us = dice_.pick<int64_t>({100, 500, 3'000});
+  of.violated = [this](const std::string& what) { violated(what); };
   brokers_.push_back(std::make_unique<SimBroker>(schedule_, network_, dice_.fork(), std::move(of),
                                                  [this](SimBroker& one) { ended_by_itself(one); }));
 }

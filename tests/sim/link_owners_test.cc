@@ -107,7 +107,8 @@ TEST(LinkOwners, AQueueThatWasCreatedOnTheCopyIsNotReplacedByALaterOneOfTheSourc
   ASSERT_TRUE(
       story.west.admin().create_queue({"q", {"plain"}, {{wire::kQueueReset, "earliest"}}}).ok());
   story.settle();
-  ASSERT_TRUE(story.east.admin().create_queue({"q", {"plain"}}).ok());
+  ASSERT_TRUE(
+      story.east.admin().create_queue({"q", {"plain"}, {{wire::kQueueReset, "latest"}}}).ok());
 
   story.expect_reason(story.west, "queue q is not copied, because a queue that reads topic plain");
   story.restart_copy();
@@ -120,7 +121,8 @@ TEST(LinkOwners, AReversalRefusesProgressWhoseResultsMayHaveBeenDeleted) {
   SmallLink story;
   story.reach(story.west, LinkAction::kFailOver, "failed-over");
   commit_offset(story.east, "billing", 1);
-  ASSERT_TRUE(story.east.admin().create_queue({"q", {"plain"}}).ok());
+  ASSERT_TRUE(
+      story.east.admin().create_queue({"q", {"plain"}, {{wire::kQueueReset, "latest"}}}).ok());
   const wire::LinkRequest preview{.action = LinkAction::kReverse, .dry_run = true};
   EXPECT_THAT(story.ask(story.east, preview).notes, has_line("the source has none: billing q"));
 
@@ -128,7 +130,8 @@ TEST(LinkOwners, AReversalRefusesProgressWhoseResultsMayHaveBeenDeleted) {
   EXPECT_THAT(story.ask(story.east, preview).problems, has_line("delete them here: billing q"));
 
   commit_offset(story.west, "billing", 0);
-  ASSERT_TRUE(story.west.admin().create_queue({"q", {"plain"}}).ok());
+  ASSERT_TRUE(
+      story.west.admin().create_queue({"q", {"plain"}, {{wire::kQueueReset, "latest"}}}).ok());
   story.reach(story.east, LinkAction::kReverse, "copying");
   story.settle();
   EXPECT_EQ(offset_of(story.east, "billing"), 0);

@@ -296,6 +296,7 @@ Plan draw_plan(uint64_t seed) {
                            .step_bytes = bank.pick<uint64_t>({0, 1000, 8000})};
   }
   plan.has_queue = Dice(seed ^ 0x9e0e).percent(20);
+  if (Dice queues(seed ^ 0x9a6e); queues.percent(70)) plan.config.queues = kSmallQueues;
   plan.has_keys = Dice(seed ^ 0x4e75).percent(20);
   if ((plan.has_queue || plan.has_keys) && !plan.has_bank) plan.config.cleaner.backoff_ms = 2000;
   if (Dice backups(seed ^ 0xbac0); backups.percent(plan.has_bank ? 30 : 8)) {

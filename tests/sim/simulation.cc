@@ -4,6 +4,7 @@
 #include "base/conditions/kinds.h"
 #include "tests/sim/backup_checker.h"
 #include "tests/sim/bank_workload.h"
+#include "tests/sim/identity_workload.h"
 #include "tests/sim/injector.h"
 #include "tests/sim/job_workload.h"
 #include "tests/sim/kafka_consumers.h"
@@ -74,6 +75,7 @@ class Life {
     if (is_well() && queue_) queue_->finish();
     if (is_well() && jobs_) finish_jobs();
     if (is_well() && reminders_) reminders_->finish();
+    if (is_well() && identities_) identities_->finish();
     if (is_well()) cluster_.expect_clients_go_on(Workload::kTopic);
     if (is_well()) cluster_.expect_group_goes_on(Workload::kTopic);
     if (is_well() && plan_.drawn.empty() && !plan_.small_broker) {
@@ -136,6 +138,8 @@ class Life {
       jobs_.emplace(cluster_, plan_.seed + 10, plan_.replication, 1500);
     if (is_well() && plan_.has_queue)
       reminders_.emplace(cluster_, plan_.seed + 12, plan_.replication, 1500);
+    if (is_well() && plan_.has_queue)
+      identities_.emplace(cluster_, plan_.seed + 14, plan_.replication, 700);
     if (is_well() && plan_.has_keys)
       keys_.emplace(cluster_, plan_.seed + 13,
                     KeyWorkload::Options{static_cast<KeyWorkload::Cleanup>(plan_.seed % 3),
@@ -279,6 +283,7 @@ class Life {
   std::optional<QueueWorkload> queue_;
   std::optional<JobWorkload> jobs_;
   std::optional<ReminderWorkload> reminders_;
+  std::optional<IdentityWorkload> identities_;
   std::optional<TierWorkload> tiers_;
   std::shared_ptr<bool> looking_ = std::make_shared<bool>(true);
   bool is_promise_due_ = false;  ///< the next one is looked at

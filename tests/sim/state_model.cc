@@ -243,7 +243,10 @@ void StateModel::change_queues() {
     return admin.alter_queue({"work", {{wire::kQueueDeliveryLimit, limit}}}).ok();
   });
   world_->insist("create a queue", [&] {
-    return admin.create_queue({other, {"jobs"}, {{wire::kQueueDeliveryLimit, limit}}}).ok();
+    return admin
+        .create_queue(
+            {other, {"jobs"}, {{wire::kQueueDeliveryLimit, limit}, {wire::kQueueReset, "latest"}}})
+        .ok();
   });
   if (round_ > 1) world_->insist("delete a queue", [&] { return admin.delete_queue(old).ok(); });
   facts_.erase({"queue", old, "limit"});

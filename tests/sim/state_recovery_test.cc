@@ -356,7 +356,8 @@ TEST_F(StateRecovery, ARestorePointUnderTrafficIsExactOnlyIfItsObjectsEndWithIt)
 TEST_F(StateRecovery, EachRestoredTopicOfADeletedQueueKeepsItsJobs) {
   begin();
   ASSERT_TRUE(admin().create_topic({"more", 1, 3, {}}).ok());
-  ASSERT_TRUE(admin().create_queue({"work", {"orders", "more"}}).ok());
+  ASSERT_TRUE(
+      admin().create_queue({"work", {"orders", "more"}, {{wire::kQueueReset, "latest"}}}).ok());
   for (const char* topic : {"orders", "more"}) world->produce(topic, 0, 4);
 
   world->create_point();

@@ -56,7 +56,7 @@ INNER_ARROWS = {
     "broker/keys": ["broker/log", "broker/space"],
     "broker/partition": ["broker/keys"],
     "broker/compaction": ["broker/space"],
-    "broker/queue": ["broker/log"],
+    "broker/queue": ["broker/keys"],
     "broker/repair": ["broker/view"],
     "broker/cluster": ["broker/space"],
     "broker/coordinator": ["broker/view"],

@@ -355,6 +355,14 @@ std::vector<Request> sample_requests() {
       sample_restored_state(),
       QueueOffsetsRequest{
           .queue = "q", .items = {{where(1), {5}}}, .resets = true, .skips_jobs = true},
+      QueueOffsetsRequest{.queue = "q",
+                          .items = {{.where = where(1), .part = {kBig, 2, 3}}},
+                          .action = QueueOffsetsRequest::Action::kCancel,
+                          .exports_pages = true,
+                          .pages_expired = true,
+                          .is_by_key = true,
+                          .key = "k",
+                          .finds_delays = true},
       ChangeLink{"l", "1", transition::Recover{sample_link()}}};
   std::vector<Request> out = {Request{}};
   for (RequestBody& body : bodies) out.push_back(request(std::move(body)));
@@ -459,6 +467,15 @@ std::vector<Answer> sample_answers() {
       LinkStepAnswer{{{.unstable = 1, .shifted_timestamps = 2, .is_pending = true}}},
       QueueOffsetsAnswer{
           {{.where = where(1), .delivery = "d", .copied_by = kBig, .is_taken_over = true}}},
+      QueueOffsetsAnswer{{{.where = where(1),
+                           .jobs = {{.offsets = {{1}, {2}}, .priority = 3}},
+                           .part = {kBig, 2, 3},
+                           .expired_jobs = 4,
+                           .expired_below = {5},
+                           .found = FoundJob::kRunning,
+                           .found_at = {6},
+                           .has_distant_job = true}}},
+      DescribeQueuesAnswer{{{.name = "q", .topics = {"t"}, .id = "a/1"}}},
       CountRecordsAnswer{{{{}, std::nullopt, Offset{kBig}, 7, 9}, {}}},
       OffsetsForTimesAnswer{{{{}, std::nullopt, Offset{kBig}, 0}, {}}},
       ReadKeysAnswer{

@@ -33,11 +33,17 @@ constexpr const char* kQueueAcceptsLate = "share.late.accept.enable";
 constexpr const char* kQueueHandsOverLocks = "share.lock.handover.enable";
 constexpr const char* kQueuePaused = "share.paused";
 constexpr const char* kQueueHoldsRetention = "share.retention.hold.enable";
+/// From feature level 24.
+constexpr const char* kQueuePriorities = "share.priority.enable";
+constexpr const char* kQueueReplacesByKey = "share.key.replace.enable";
 /// A topic config.
 constexpr const char* kTakesDeadLetters = "errors.deadletterqueue.group.enable";
 
 /// Record headers. A time, as parse_not_before() reads it:
 constexpr const char* kNotBeforeHeader = "strandlog-not-before";
+/// A digit below kPriorities. The highest is the most urgent.
+constexpr const char* kPriorityHeader = "strandlog-priority";
+constexpr uint8_t kPriorities = 4, kDefaultPriority = 1;
 /// "TOPIC/QUEUE": the other queues of that topic skip the record.
 constexpr const char* kOnlyQueueHeader = "strandlog-queue";
 constexpr const char* kDeadLetterHeaders = "__dlq.errors.";
@@ -47,6 +53,7 @@ constexpr size_t kMaxQueueTopics = 1000;
 constexpr uint32_t kMaxListedJobs = 10'000;
 constexpr uint64_t kMaxReleaseDelayMs = uint64_t{365} * 86'400'000;
 constexpr size_t kMaxJobRanges = 200'000;  ///< in one request or response
+constexpr size_t kMaxDeliveryBytes = 64u << 20;  ///< of one queue's state that a link copies
 
 /// FNV-1a of a member ID or a key. It is stored, so every build must compute the same.
 constexpr uint64_t queue_hash(std::string_view text) {
@@ -55,15 +62,32 @@ constexpr uint64_t queue_hash(std::string_view text) {
   return hash;
 }
 
+/// The value of kPriorityHeader. Blanks around it do not count, and none at all is the default.
+constexpr std::optional<uint8_t> parse_priority(std::string_view text) {
+  constexpr std::string_view kBlanks = " \t\r\n";
+  const size_t at = text.find_first_not_of(kBlanks);
+  if (at == std::string_view::npos) return kDefaultPriority;
+  if (at != text.find_last_not_of(kBlanks) || text[at] < '0' || text[at] >= '0' + kPriorities)
+    return std::nullopt;
+  return static_cast<uint8_t>(text[at] - '0');
+}
+
 // ---------------------------------------------------------------------- for a partition's leader
 
 struct Acknowledgement {
-  /// With Kafka's numbers.
-  enum class Kind : uint8_t { kGap = 0, kAccept = 1, kRelease = 2, kReject = 3, kRenew = 4 };
+  /// With Kafka's numbers, as far as it has them.
+  enum class Kind : uint8_t {
+    kGap = 0,
+    kAccept = 1,
+    kRelease = 2,
+    kReject = 3,
+    kRenew = 4,
+    kPostpone = 5  ///< a release that is no failure
+  };
   Offset first;
   uint32_t count = 1;
   Kind kind = Kind::kAccept;
-  /// With kRelease: it replaces the queue's retry delay, up to kMaxReleaseDelayMs.
+  /// With kRelease or kPostpone: it replaces the queue's retry delay, up to kMaxReleaseDelayMs.
   std::optional<uint64_t> delay_ms = {};
   bool operator==(const Acknowledgement&) const = default;
 };
@@ -143,7 +167,25 @@ struct ListedJobs {
   uint16_t failures = 0;
   int64_t due_ms = 0;   ///< when the first delay ends, or the lock
   uint64_t holder = 0;  ///< the queue_hash() of the member ID
+  std::optional<uint64_t> priority = {};  ///< if the queue has priorities, and the leader knows it
   bool operator==(const ListedJobs&) const = default;
+};
+
+/// What a job was when it was to be cancelled or made due.
+enum class FoundJob : uint8_t {
+  kNone = 0,
+  kWaiting = 1,
+  kMayHaveStarted = 2,  ///< waiting, but a worker without a lock may have it
+  kRunning = 3,
+  kFinished = 4
+};
+
+/// A part of a queue's whole state, which may be too large for one message.
+struct DeliveryPart {
+  uint64_t hash = 0;      ///< the queue_hash() of all parts together
+  uint64_t bytes = 0;     ///< of all parts together; 0: there is only one
+  uint64_t position = 0;  ///< of this one
+  bool operator==(const DeliveryPart&) const = default;
 };
 
 /// Describes a queue's progress, after a quorum has confirmed it.
@@ -155,13 +197,16 @@ struct QueueOffsetsRequest {
     kRevive = 2,         ///< the dead jobs in `ranges`
     kForgetExpired = 3,  ///< those in `ranges` whose records are deleted, and the `forgotten` count
     kPurgeDead = 4,
-    kPurge = 5  ///< the waiting and delayed jobs
+    kPurge = 5,   ///< the waiting and delayed jobs
+    kCancel = 6,  ///< the job at `start`, or those with `key`
+    kMakeDue = 7  ///< the same
   };
   struct Item {
     TopicPartition where;
     Offset start = {};
     std::vector<JobRange> ranges = {};
     std::string delivery = {};  ///< with `copied_by`: what another cluster has exported, or nothing
+    DeliveryPart part = {};     ///< that `delivery` is, or that `exports` asks for
     bool operator==(const Item&) const = default;
   };
   std::string queue;
@@ -179,6 +224,12 @@ struct QueueOffsetsRequest {
   bool keeps_finished = false;
   /// With `resets`, from a native client: `start` may lie after unfinished jobs.
   bool skips_jobs = false;
+  bool exports_pages = false;  ///< with `exports`: the reader knows the formats of level 24
+  /// With kRevive: `expired` may be only the beginning of the list. Otherwise that is an error.
+  bool pages_expired = false;
+  bool is_by_key = false;
+  std::string key = {};
+  bool finds_delays = false;  ///< an ordered queue reads its backlog, to tell `has_distant_job`
   bool operator==(const QueueOffsetsRequest&) const = default;
 };
 
@@ -204,6 +255,13 @@ struct QueueOffsetsAnswer {
     std::string delivery = {};   ///< the whole state, as in a log entry, but without locks
     uint64_t copied_by = 0;      ///< the link that has brought the state here
     bool is_taken_over = false;  ///< a worker or an operator has changed it since
+    DeliveryPart part = {};      ///< that `delivery` is
+    uint64_t expired_jobs = 0;   ///< with kRevive: also those that `expired` had no room for
+    Offset expired_below = {};
+    FoundJob found = FoundJob::kNone;  ///< with kCancel and kMakeDue
+    Offset found_at = {};
+    /// In an ordered queue: a job is delayed for so long that added partitions should not wait.
+    bool has_distant_job = false;
     bool operator==(const Item&) const = default;
   };
   std::vector<Item> items;
@@ -275,6 +333,7 @@ struct DescribeQueuesAnswer {
     uint32_t member_count = 0;
     std::vector<QueueMember> members = {};
     std::map<std::string, std::string> configs = {};
+    std::string id = {};  ///< "CLUSTER/NUMBER"; another queue of the same name gets another one
     bool operator==(const Queue&) const = default;
   };
   std::vector<Queue> queues;

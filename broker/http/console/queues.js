@@ -60,6 +60,39 @@ async function redrive(name, body) {
 const purge = (name, dead) =>
   post(pathOf("queues", name, "purge"), {dead}).then(({purged}) => `Jobs purged: ${count(purged)}.`);
 
+const FOUND = {
+  cancel: {
+    waiting: "Cancelled.",
+    may_have_started: "Cancelled, but a worker may have started it.",
+    running: "It is running, and will not be retried.",
+    finished: "It had finished.",
+  },
+  "make-due": {
+    waiting: "It is due now.",
+    may_have_started: "It is due now, and a worker may have started it.",
+    running: "It is running already.",
+    finished: "It had finished.",
+  },
+};
+const changeJob = (name, verb, job) => post(pathOf("queues", name, verb), job).then(({was}) => FOUND[verb][was]);
+
+/** For any job, also one that the table shows only together with others. */
+function jobAction(name, topics, label, verb) {
+  return action({
+    label, kind: "plain", title: `${label} in ${name}`,
+    fields: () => [input("Topic", "topic", {value: topics[0] ?? "", required: ""}),
+                   input("Key (needs the topic's index of keys)", "key"),
+                   input("Or partition", "partition", {type: "number", min: 0}),
+                   input("and offset", "offset", {type: "number", min: 0})],
+    plan({topic, key, partition, offset}) {
+      const number = text => text === "" ? null : Number(text);
+      const job = {topic: topic.trim(), key: key || null, partition: number(partition), offset: number(offset)};
+      const which = key ? `the unfinished jobs with the key ${key}` : `${job.topic}/${partition}@${offset}`;
+      return {effect: el("p", {}, `${label}: ${which}.`), apply: () => changeJob(name, verb, job)};
+    },
+  });
+}
+
 function jobTable(name, jobs) {
   const label = job => `${job.topic}/${job.partition}@${job.offset}${job.last_offset > job.offset ? `-${job.last_offset}` : ""}`;
   const recordLink = job => el("a",
@@ -69,15 +102,25 @@ function jobTable(name, jobs) {
     const {topic, partition, offset, last_offset} = job;
     return confirmed("Redrive", "small", `Run ${label(job)} again.`, () => redrive(name, {topic, partition, offset, last_offset}));
   };
+  const jobActions = job => {
+    if (job.state === "dead") return redriveJob(job);
+    if (job.last_offset > job.offset || job.state === "dying") return "";
+    const position = {topic: job.topic, partition: job.partition, offset: job.offset};
+    const makeDue = confirmed("Make due", "small", `End the delay of ${label(job)}.`, () => changeJob(name, "make-due", position));
+    const cancel = confirmed("Cancel job", "small", `Never deliver ${label(job)} again.`, () => changeJob(name, "cancel", position));
+    return el("span", {}, job.state === "delayed" ? makeDue : null, " ", cancel);
+  };
+  const priority = ["Priority", job => String(job.priority ?? "-"), "number"];
   return table([
     ["Jobs", recordLink],
     ["Count", job => count(job.count), "number"],
     ["State", job => badge(job.state)],
+    ...jobs.some(job => job.priority !== null) ? [priority] : [],
     ["Deliveries", job => count(job.deliveries), "number"],
     ["Failures", job => count(job.failures), "number"],
     ["Until", job => job.until_ms ? time(job.until_ms) : "-"],
     ["Holder", holder],
-    ["", job => job.state === "dead" ? redriveJob(job) : ""],
+    ["", jobActions],
   ], jobs, "There are no such jobs.");
 }
 
@@ -93,6 +136,8 @@ export async function queue(query, name) {
         : confirmed("Pause", "", "Stop delivering jobs. Those in flight can finish.",
                     () => setConfigs(name, {[PAUSED]: true}).then(() => "Paused.")),
       confirmed("Redrive all", "", "Run all dead jobs again.", () => redrive(name, {})),
+      jobAction(name, found.topics, "Cancel a job", "cancel"),
+      jobAction(name, found.topics, "Make a job due", "make-due"),
       confirmed("Purge", "plain", "End all waiting and delayed jobs without running them. This cannot be undone.",
                 () => purge(name, false)),
       confirmed("Purge dead", "plain", "Forget all dead jobs, so that no redrive returns them.", () => purge(name, true))),

@@ -56,8 +56,8 @@ LinkImageScope scope_of_page(const KafkaCall& call, const kafka::LinkStateReques
 }
 
 Async<kafka::LinkStateResponse::Queue> export_queue(const Router& router, const StateImage& image,
-                                                    std::string name, uint64_t catalog_index) {
-  wire::QueueOffsetsRequest request{.queue = name, .catalog_index = catalog_index, .exports = true};
+                                                    wire::QueueOffsetsRequest request) {
+  const std::string name = request.queue;
   const auto& queues = image.configs.tables().subscriptions;
   if (const auto topics = queues.find(name); topics != queues.end()) {
     for (const auto& [id, subscription] : topics->second) {
@@ -67,10 +67,23 @@ Async<kafka::LinkStateResponse::Queue> export_queue(const Router& router, const 
     }
   }
   const RouteLimits limits{kExportQueueMs, kExportQueueMs};
-  auto asking = router.ask_leaders<wire::QueueOffsetsAnswer>(std::move(request), limits);
+  auto asking = router.ask_leaders<wire::QueueOffsetsAnswer>(request, limits);
   auto items = co_await asking;
   kafka::LinkStateResponse::Queue queue{name};
+  uint64_t bytes = 0;
   for (auto& item : items) {
+    bytes += std::max<uint64_t>(item.delivery.size(), item.part.bytes);
+    if (bytes > wire::kMaxDeliveryBytes)
+      co_return kafka::LinkStateResponse::Queue{name,
+                                                "it has more than the 64 MiB that a link copies"};
+    while (!item.error && item.delivery.size() < item.part.bytes) {
+      item.part.position = item.delivery.size();
+      request.items = {{.where = item.where, .part = item.part}};
+      auto continuing = router.ask_leaders<wire::QueueOffsetsAnswer>(request, {kExportQueueMs});
+      const auto next = co_await continuing;
+      item.error = next[0].error;
+      item.delivery += next[0].delivery;
+    }
     if (item.error) co_return kafka::LinkStateResponse::Queue{name, item.error->text};
     queue.partitions.push_back({item.where.topic.bytes, static_cast<int32_t>(item.where.partition),
                                 std::move(item.delivery)});
@@ -97,7 +110,13 @@ Async<kafka::LinkStateResponse> export_page(const KafkaCall& call,
   response.image = encode_link_image(image);
   TaskGroup<kafka::LinkStateResponse::Queue> exports(kQueuesExportedAtOnce);
   for (const std::string& queue : scope.queues)
-    exports.add([&] { return export_queue(router, image, queue, index.value); });
+    exports.add([&] {
+      return export_queue(router, image,
+                          {.queue = queue,
+                           .catalog_index = index.value,
+                           .exports = true,
+                           .exports_pages = scope.takes_typed_links});
+    });
   for (size_t bytes = 0; !exports.empty() && bytes < kBytesPerPage && router.now() < deadline;) {
     AWAIT_ASSIGN(auto queue, exports.next());
     queue.has_configs = scope.queue_configs.contains(queue.name);

@@ -31,6 +31,7 @@ struct QueueSpec {
   std::vector<std::string> topics;
   /// Group configs, such as share.auto.offset.reset. Those that are left out get the defaults of
   /// `strandlog queue create`. A dead-letter topic must be created separately.
+  /// share.key.replace.enable=true also sets key.index=true on the topics.
   std::map<std::string, std::string> configs = {};
 };
 
@@ -56,6 +57,7 @@ struct QueueDescription : QueueSpec {
   uint32_t members = 0;
   QueueProgress total = {};
   std::map<TopicPartition, Partition> partitions = {};
+  std::string id = {};  ///< as its dead letters name it. A queue that is created again has another
 };
 
 struct QueueRewind {
@@ -88,6 +90,31 @@ struct JobDescription : JobRange {
   int64_t due_ms = 0;  ///< since 1970: when the first delay ends, or the lock; 0: neither
   /// Of a job in flight. They are empty if that worker is no longer a member.
   std::string member = {}, client_id = {}, host = {};
+  std::optional<int32_t> priority = {};  ///< if the queue has priorities, and the leader knows it
+};
+
+struct JobPosition {
+  TopicPartition where;
+  int64_t offset = 0;
+};
+
+/// All unfinished jobs with this key, in a topic with key.index=true. The result names the last
+/// one.
+struct JobKey {
+  std::string topic;
+  std::string key;
+};
+
+/// What a job was when it was to be cancelled or made due.
+struct FoundJob : JobPosition {
+  enum class State : uint8_t {
+    kWaiting,
+    /// Waiting too, but a worker may have it from an earlier leader, or its lock has expired.
+    kMayHaveStarted,
+    kRunning,
+    kFinished  ///< accepted, dead, cancelled, replaced or deleted
+  };
+  State was = State::kWaiting;
 };
 
 struct JobQuery {
@@ -541,7 +568,7 @@ class STRANDLOG_API Admin {
   Result<void> abort_transaction_in(const TopicPartition& where, int64_t producer_id);
 
   /// Returns when every partition has its start offset. kConflict if a queue or a consumer group
-  /// has the name.
+  /// has the name. If a topic has records, it needs share.auto.offset.reset: kInvalidArgument.
   Result<QueueDescription> create_queue(const QueueSpec& spec);
   /// Without progress, and without configs other than share.paused.
   Result<std::vector<QueueDescription>> list_queues();
@@ -566,6 +593,14 @@ class STRANDLOG_API Admin {
   /// Delivers the records from the offsets on again, and keeps the dead jobs before them. kConflict
   /// while the queue has workers. A failure may have moved some partitions: call it again.
   Result<QueueDescription> rewind_queue(const QueueRewind& rewind);
+  /// No delivery of the job begins after it has returned. A running job is not interrupted, but is
+  /// not retried, and a dead one can no longer be redriven. kNotFound if no record has the position
+  /// yet, or none has the key.
+  Result<FoundJob> cancel_job(const std::string& queue, const JobPosition& job);
+  Result<FoundJob> cancel_job(const std::string& queue, const JobKey& job);
+  /// Ends the delay of a waiting job. It still waits for the earlier jobs of its key.
+  Result<FoundJob> make_job_due(const std::string& queue, const JobPosition& job);
+  Result<FoundJob> make_job_due(const std::string& queue, const JobKey& job);
   /// Ends the waiting and delayed jobs, and returns their number. It deletes no records.
   Result<uint64_t> purge_queue(const std::string& name);
   /// The same for the dead jobs, which a redrive then no longer returns.

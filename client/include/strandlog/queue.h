@@ -10,8 +10,12 @@
 namespace strandlog::client {
 
 /// A record with this header is not delivered before its value: decimal milliseconds since 1970,
-/// or ISO 8601 with a zone. With any other value, its job is dead at once.
+/// or ISO 8601 with a zone. With any other value, or a number other than 0 that means a time before
+/// 2001, its job is dead at once.
 constexpr const char* kNotBeforeHeader = "strandlog-not-before";
+/// In a queue with share.priority.enable: from "0" to "3", which is the most urgent. A job without
+/// it has 1. With any other value, the job is dead.
+constexpr const char* kPriorityHeader = "strandlog-priority";
 
 struct Job : ConsumedRecord {
   int32_t deliveries = 1;  ///< including this one
@@ -50,6 +54,8 @@ class STRANDLOG_API QueueConsumer {
   void release(const Job& job);
   /// As release(), but the job returns after `delay`, which is limited to 365 days.
   void release_after(const Job& job, milliseconds delay);
+  /// As release_after(), but it does not count as a failure.
+  void postpone(const Job& job, milliseconds delay);
   /// The job is dead at once.
   void reject(const Job& job);
   /// Restarts its lock timeout.

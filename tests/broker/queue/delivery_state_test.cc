@@ -102,29 +102,56 @@ TEST(DeliveryState, TheExtendedFormatIsFixed) {
                                   0x41, 0, 0, 0, 0,   0, 0, 0,  1, 4, 2,  1, 1, 4, 90}));
 }
 
-TEST(DeadJobs, AgreesWithAModel) {
-  Dice dice(1);
-  DeadJobs dead;
-  std::set<uint64_t> model;
-  for (int step = 0; step < 2000; ++step) {
-    const Offset begin{dice.below(90)};
-    const DeadJobs::Change change{{begin, begin.plus(dice.below(8))}, dice.percent(50)};
-    dead.apply(change);
-    for (uint64_t at = begin.value; at < change.range.end.value; ++at) {
-      if (change.is_dead) {
-        model.insert(at);
-      } else {
-        model.erase(at);
-      }
-    }
-    std::set<uint64_t> listed;
-    for (const auto& [first, end] : dead.ranges()) {
-      ASSERT_FALSE(model.contains(end.value)) << "two ranges touch";
-      for (uint64_t at = first.value; at < end.value; ++at) listed.insert(at);
-    }
-    ASSERT_EQ(listed, model);
-    ASSERT_EQ(dead.count(), model.size());
-  }
+TEST(DeliveryState, ThePagedFormatIsFixed) {
+  using enum DeliveryRange::Status;
+  QueueUpdate update{
+      "q",
+      {7},
+      true,
+      {30},
+      0,
+      {{.begin = {31}, .end = {32}, .status = kLocked, .deliveries = 1, .member = 2, .key = 3}},
+      QueueUpdate::Extension{}};
+  update.paging = {{.keys = true}};
+  update.paging->pages[kPagedWaiting] = {{{4}, {9}, {12}, 0x0d0c0b0a}};
+  update.paging->pages[kPagedDead] = {
+      {{1}, {4}, {}, 0, encode_rows({{{{1}, {2}, kRetry}, {{3}, {4}, kRetry}}})}};
+
+  const std::vector<uint8_t> body = encode_queue_updates({update});
+
+  EXPECT_EQ(body, (std::vector<uint8_t>{1,  0,   0,  0,  'q', 7,  19, 30, 0, 0, 0, 0, 0, 0, 0, 0,
+                                        0,  0,   1,  // facts last
+                                        23, 125, 13, 5,  1,   0,  0,  4,  2, 0, 0, 0, 0, 0, 0, 0,
+                                        3,  0,   0,  0,  0,   0,  0,  0,  // the lock
+                                        1,  4,   5,  12, 10,  11, 12, 13, 1, 1, 3, 0, 2, 4, 4, 0}));
+  EXPECT_EQ(decode_queue_updates(body).value(), std::vector{update});
+  for (size_t size = 1; size < body.size(); ++size)
+    EXPECT_FALSE(decode_queue_updates(ByteView(body).first(size)).ok());
+}
+
+TEST(DeliveryState, AnOlderClusterGetsPagedJobsAsRanges) {
+  using enum DeliveryRange::Status;
+  DeliveryState state(Offset{9});
+  state.is_extended = state.is_paged = true;
+  state.waiting.put({.begin = {2},
+                     .end = {3},
+                     .status = kRetry,
+                     .deliveries = 1,
+                     .retry_at_ms = 50,
+                     .delay_bits = 6,
+                     .key = 7});
+  state.dead_jobs.put({{4}, {6}, kRetry});
+  DeliveryState older = state;
+
+  ASSERT_TRUE(older.end_paging().ok());
+
+  older = import_delivery(export_delivery(older)).value();
+  EXPECT_FALSE(older.is_paged);
+  EXPECT_EQ(older.ranges(), (std::vector<DeliveryRange>{{{2}, {3}, kRetry, 1, 50}, {{3}, {9}}}));
+  EXPECT_EQ(older.dead_jobs.jobs(), 2U);
+  EXPECT_EQ(older.progress_digest(), state.progress_digest());
+  state.withdrawn.put({{7}, {8}, kRetry});
+  EXPECT_EQ(state.end_paging().error().code, Code::kUnsupported);
 }
 
 TEST(DeliveryState, AnExportHasNeitherLocksNorAnOrigin) {
@@ -132,7 +159,7 @@ TEST(DeliveryState, AnExportHasNeitherLocksNorAnOrigin) {
   state.is_extended = true;
   state.origin = {7, true};
   state.assign({{4}, {5}, DeliveryRange::Status::kLocked, 1, 0, 99});
-  state.dead_jobs.add({{0}, {1}});
+  state.dead_jobs.put({{0}, {1}, DeliveryRange::Status::kRetry});
   EXPECT_EQ(decode_queue_updates(encode_queue_updates({state.whole("q", {})}))->at(0).origin,
             state.origin);
 
@@ -140,7 +167,7 @@ TEST(DeliveryState, AnExportHasNeitherLocksNorAnOrigin) {
 
   EXPECT_EQ(copy.ranges(),
             (std::vector<DeliveryRange>{{{4}, {5}, DeliveryRange::Status::kRetry, 1, 0, 0, 1}}));
-  EXPECT_EQ(copy.dead_jobs.ranges().size(), 1U);
+  EXPECT_EQ(copy.dead_jobs.jobs(), 1U);
   EXPECT_EQ(copy.origin, QueueOrigin{});
   EXPECT_EQ(copy.extent(), Offset{5});
   EXPECT_FALSE(import_delivery("").ok());
@@ -160,7 +187,7 @@ TEST(DeliveryState, AScheduleIsStoredWithItsChanges) {
   state.schedule.behind.erase_below({65});
   state.schedule.behind.erase({199});
   state.schedule.begin = {65};
-  store(state.changes("q", {}, {}));
+  store(state.changes("q", {}));
 
   EXPECT_EQ(stored.whole("q", {}), state.whole("q", {}));
   EXPECT_EQ(stored.schedule.behind.count(), 1U);

@@ -1,53 +1,8 @@
 // Locks, retries, order and delays of one queue in one partition.
-#include "broker/queue/delivery_window.h"
-
-#include <gtest/gtest.h>
-
-#include "tests/broker/queue/fill_window.h"
+#include "tests/broker/queue/window_fixture.h"
 
 namespace strandlog::broker {
 namespace {
-
-class DeliveryWindowTest : public testing::Test {
- protected:
-  using enum wire::Acknowledgement::Kind;
-  using Offsets = std::vector<uint64_t>;
-
-  /// As a new leader, of a log whose records have these keys.
-  void open(const SettingMap& configs, const Offsets& keys) {
-    window_ =
-        DeliveryWindow(window_.state(), queue_rule_of(configs), {Time{}.plus_ms(now_ms_), now_ms_});
-    log_.clear();
-    for (uint64_t offset = 0; offset < keys.size(); ++offset)
-      log_.push_back({{offset}, keys[offset]});
-    wait(0);
-  }
-  void append(const QueuedRecord& record) {
-    log_.push_back(record);
-    fill_window(window_, log_);
-  }
-  void wait(int64_t ms) {
-    now_ms_ += ms;
-    window_.set_time({Time{}.plus_ms(now_ms_), now_ms_});
-    fill_window(window_, log_);
-  }
-  Offsets take(DeliveryWindow::Member member = 1) {
-    Offsets taken;
-    while (window_.may_lock()) {
-      taken.push_back(window_.available().begin()->value);
-      deliveries_ = window_.lock({taken.back()}, member);
-    }
-    return taken;
-  }
-  bool acknowledge(uint64_t offset, wire::Acknowledgement::Kind kind) {
-    return window_.acknowledge({{{offset}, 1, kind}}, 1).ok();
-  }
-
-  DeliveryWindow window_{DeliveryState(), {}, {}};
-  std::vector<QueuedRecord> log_;
-  int64_t now_ms_ = 0;
-  int deliveries_ = 0;
-};
 
 TEST_F(DeliveryWindowTest, AHeldRecordStopsNoOthersAndCostsOneRange) {
   open({{wire::kQueueMaxLocks, "2"}}, {0});
@@ -58,8 +13,8 @@ TEST_F(DeliveryWindowTest, AHeldRecordStopsNoOthersAndCostsOneRange) {
     ASSERT_TRUE(acknowledge(offset, kAccept));
   }
 
-  EXPECT_EQ(window_.size(), 1U);
-  EXPECT_EQ(window_.state().range_count(), 1U);
+  EXPECT_EQ(window_->slots().size(), 1U);
+  EXPECT_EQ(window_->state().range_count(), 1U);
 }
 
 TEST_F(DeliveryWindowTest, ALockEndsUnlessItIsRenewed) {
@@ -93,17 +48,17 @@ TEST_F(DeliveryWindowTest, DelaysAndCountsOutliveTheLeader) {
   ASSERT_TRUE(acknowledge(0, kRelease));
   open(configs, {0});
 
-  EXPECT_EQ(window_.counts({1}).dying, 1U);
-  window_.mark_dead({0});
-  EXPECT_EQ(window_.counts({1}), (QueueCounts{.dead = 1, .revivable = 1}));
+  EXPECT_EQ(window_->counts({1}).dying, 1U);
+  window_->mark_dead({0});
+  EXPECT_EQ(window_->counts({1}), (QueueCounts{.dead = 1, .revivable = 1}));
 }
 
 TEST_F(DeliveryWindowTest, TheNextLeaderKeepsStoredLocks) {
   open({}, {0, 0, 0});
-  for (const uint64_t offset : {0U, 1U, 2U}) window_.lock({offset}, 1, offset < 2);
-  wait(DeliveryWindow::kStoreLockAfterMs);
-  window_.rewind();
-  EXPECT_EQ(window_.acknowledge({{{0}}}, 1).error().code, Code::kBusy);
+  for (const uint64_t offset : {0U, 1U, 2U}) window_->lock({offset}, 1, offset < 2);
+  wait(JobLocks::kStoreAfterMs);
+  window_->rewind();
+  EXPECT_EQ(window_->acknowledge({{{0}}}, 1).error().code, Code::kBusy);
   open({}, {0, 0, 0});
 
   EXPECT_EQ(take(), Offsets{2});
@@ -126,7 +81,7 @@ TEST_F(DeliveryWindowTest, AKeyWaitsForItsOldestRecordAndOthersGoOn) {
 TEST_F(DeliveryWindowTest, ANotBeforeTimeNeedsAConfirmedClock) {
   open({}, {});
   append({{0}, 0, 100});
-  window_.set_time({{}, 5000, false});
+  window_->set_time({{}, 5000, false});
   wait(99);
   EXPECT_EQ(take(), Offsets{});
   wait(1);
@@ -137,22 +92,22 @@ TEST_F(DeliveryWindowTest, BadAcknowledgementsChangeNothing) {
   open({{wire::kQueueRenews, "false"}}, {0, 0});
   take();
 
-  EXPECT_EQ(window_.acknowledge({{{0}, UINT32_MAX}}, 1).error().code, Code::kConflict);
-  EXPECT_EQ(window_.acknowledge({{{1}}, {{0}}}, 1).error().code, Code::kInvalidArgument);
-  EXPECT_EQ(window_.acknowledge({{{0}}, {{1}, 1, kRenew}}, 1).error().code, Code::kUnsupported);
-  EXPECT_FALSE(window_.has_changes());
+  EXPECT_EQ(window_->acknowledge({{{0}, UINT32_MAX}}, 1).error().code, Code::kConflict);
+  EXPECT_EQ(window_->acknowledge({{{1}}, {{0}}}, 1).error().code, Code::kInvalidArgument);
+  EXPECT_EQ(window_->acknowledge({{{0}}, {{1}, 1, kRenew}}, 1).error().code, Code::kUnsupported);
+  EXPECT_FALSE(window_->state().has_changes());
 }
 
 TEST_F(DeliveryWindowTest, ItCanSkipTheRecordsOfOthers) {
   open({}, {0, 0, 0});
-  window_.lock({1}, 2);
+  window_->lock({1}, 2);
   take();
   std::vector<wire::Acknowledgement> unheld;
 
-  ASSERT_TRUE(window_.acknowledge({{{0}, 5}}, 1, &unheld).ok());
+  ASSERT_TRUE(window_->acknowledge({{{0}, 5}}, 1, &unheld).ok());
 
   EXPECT_EQ(unheld, (std::vector<wire::Acknowledgement>{{{1}}, {{3}, 2}}));
-  EXPECT_EQ(window_.counts({3}), QueueCounts{.in_flight = 1});
+  EXPECT_EQ(window_->counts({3}), QueueCounts{.in_flight = 1});
 }
 
 TEST_F(DeliveryWindowTest, RetentionCountsWhatWasUnfinished) {
@@ -160,40 +115,40 @@ TEST_F(DeliveryWindowTest, RetentionCountsWhatWasUnfinished) {
   take();
   ASSERT_TRUE(acknowledge(1, kAccept));
 
-  EXPECT_EQ(window_.drop_below({10}), 9U);
+  EXPECT_EQ(window_->drop_below({10}), 9U);
   EXPECT_TRUE(acknowledge(2, kAccept));
-  EXPECT_EQ(window_.cursor(), Offset{10});
+  EXPECT_EQ(window_->cursor(), Offset{10});
 }
 
 TEST_F(DeliveryWindowTest, ADeletedJobHoldsUpItsKeyWhileAWorkerHasIt) {
   open({{wire::kQueueKeyOrder, "true"}}, {7, 7, 8, 0, 7, 8});
   ASSERT_EQ(take(), (Offsets{0, 2, 3}));
-  EXPECT_EQ(window_.drop_below({4}), 2U);
-  window_.forget_changes();
-  EXPECT_EQ(window_.drop_below({4}), 0U);
-  EXPECT_FALSE(window_.has_changes()) << "the leader would write its state in every step";
+  EXPECT_EQ(window_->drop_below({4}), 2U);
+  window_->stored_state().forget_changes();
+  EXPECT_EQ(window_->drop_below({4}), 0U);
+  EXPECT_FALSE(window_->state().has_changes()) << "the leader would write its state in every step";
   wait(29'999);
   ASSERT_TRUE(acknowledge(2, kRenew));
   EXPECT_EQ(take(2), Offsets{});
 
   ASSERT_TRUE(acknowledge(0, kAccept));
   wait(1);
-  EXPECT_EQ(window_.drop_below({4}), 0U);
+  EXPECT_EQ(window_->drop_below({4}), 0U);
   EXPECT_EQ(take(2), Offsets{4});
 
   wait(29'999);
-  EXPECT_EQ(window_.drop_below({4}), 1U) << "its lock has expired";
+  EXPECT_EQ(window_->drop_below({4}), 1U) << "its lock has expired";
   EXPECT_EQ(take(2), Offsets{5});
-  EXPECT_EQ(window_.state().first_unfinished(), Offset{4});
+  EXPECT_EQ(window_->state().first_unfinished(), Offset{4});
 }
 
 TEST_F(DeliveryWindowTest, AChosenDelayDoesNotGrowByTheErrorOfTheLastLeadersClock) {
   now_ms_ = 3'600'000;
   open({}, {0});
   take();
-  ASSERT_TRUE(window_.acknowledge({{{0}, 1, kRelease, 700}}, 1).ok());
+  ASSERT_TRUE(window_->acknowledge({{{0}, 1, kRelease, 700}}, 1).ok());
 
-  window_ = DeliveryWindow(import_delivery(export_delivery(window_.state())).value(), {}, {});
+  move_to_another_cluster();
   now_ms_ = 0;
   open({}, {0});
   wait(699);
@@ -206,18 +161,18 @@ TEST_F(DeliveryWindowTest, OnlyAnIsolatedJobIsBlamedForAVanishedWorker) {
   const SettingMap configs = {{wire::kQueueCountsFailures, "true"},
                               {wire::kQueueDeliveryLimit, "1"}};
   open(configs, {0, 0});
-  for (int crash = 0; crash < DeliveryWindow::kSuspectAbandons; ++crash) {
+  for (int crash = 0; crash < JobSlots::kSuspectAbandons; ++crash) {
     ASSERT_EQ(take(), (Offsets{0, 1}));
     wait(30'000);
     open(configs, {0, 0});
   }
   EXPECT_EQ(take(), Offsets{});
-  ASSERT_EQ(window_.suspects().size(), 2U);
+  ASSERT_EQ(window_->slots().suspects().size(), 2U);
 
-  window_.lock({0}, 1);
-  window_.release_all(1);
+  window_->lock({0}, 1);
+  window_->release_all(1);
 
-  EXPECT_EQ(window_.counts({2}),
+  EXPECT_EQ(window_->counts({2}),
             (QueueCounts{.waiting = 1, .dead = 1, .oldest_ms = 90'000, .revivable = 1}));
 }
 
@@ -225,10 +180,10 @@ TEST_F(DeliveryWindowTest, ALateAcceptCountsUntilAnotherMemberHasTheJob) {
   open({{wire::kQueueAcceptsLate, "true"}}, {0, 0});
   take();
   wait(30'000);
-  window_.lock({0}, 2);
+  window_->lock({0}, 2);
 
-  EXPECT_FALSE(window_.reclaim({{{0}, 2}}, 3));
-  EXPECT_TRUE(window_.reclaim({{{0}, 2}}, 1));
+  EXPECT_FALSE(window_->reclaim({{{0}, 2}}, 3));
+  EXPECT_TRUE(window_->reclaim({{{0}, 2}}, 1));
   EXPECT_FALSE(acknowledge(0, kAccept));
   EXPECT_TRUE(acknowledge(1, kAccept));
 }
@@ -238,9 +193,9 @@ TEST_F(DeliveryWindowTest, ARevivedJobWaitsForTheRunningJobOfItsKey) {
   open(configs, {7, 7, 7});
   take();
   ASSERT_TRUE(acknowledge(0, kReject));
-  window_.lock({1}, 1, true);
-  ASSERT_EQ(window_.revive({{0}, {3}}), 1U);
-  wait(DeliveryWindow::kStoreLockAfterMs);
+  window_->lock({1}, 1, true);
+  ASSERT_EQ(window_->revive({{0}, {3}}), 1U);
+  wait(JobLocks::kStoreAfterMs);
   ASSERT_EQ(take(), Offsets{});
   open(configs, {7, 7, 7});
   ASSERT_EQ(take(), Offsets{});
@@ -251,38 +206,37 @@ TEST_F(DeliveryWindowTest, ARevivedJobWaitsForTheRunningJobOfItsKey) {
   EXPECT_EQ(deliveries_, 1);
 }
 
-TEST_F(DeliveryWindowTest, DeadJobsBeyondTheLimitOrTheLogAreCountedAsForgotten) {
+TEST_F(DeliveryWindowTest, DeadJobsBeyondTheLogAreCountedAsForgotten) {
   open({}, {0, 0, 0, 0, 0});
-  window_.set_limits({.dead_ranges = 2});
   for (const uint64_t offset : take())
     ASSERT_TRUE(acknowledge(offset, offset % 2 == 0 ? kReject : kAccept));
-  window_.drop_below({3});
+  window_->drop_below({3});
 
-  EXPECT_EQ(window_.state().forgotten, 2U);
-  EXPECT_EQ(window_.revive({{3}, {5}}), 1U);
+  EXPECT_EQ(window_->state().forgotten, 2U);
+  EXPECT_EQ(window_->revive({{3}, {5}}), 1U);
 }
 
 TEST_F(DeliveryWindowTest, ADeadJobIsHeldForHalfItsRetentionAtLeast) {
   open({}, {0, 0});
-  window_.set_limits({.retention_ms = 1000});
+  window_->set_limits({.retention_ms = 1000});
   wait(5400);
   take();
   ASSERT_TRUE(acknowledge(0, kReject) && acknowledge(1, kAccept));
   open({}, {0, 0});
 
   wait(500);
-  EXPECT_EQ(window_.held_from(), Offset{0});
+  EXPECT_EQ(window_->held_from(), Offset{0});
   wait(500);
-  EXPECT_EQ(window_.held_from(), Offset{2});
+  EXPECT_EQ(window_->held_from(), Offset{2});
 }
 
 TEST_F(DeliveryWindowTest, AnUnreadableTimeKillsAJobUntilItIsRevived) {
   open({}, {});
   append({{0}, 0, QueuedRecord::kUnreadableTime});
   ASSERT_EQ(take(), Offsets{});
-  EXPECT_EQ(window_.take_endings().failed, 1U);
+  EXPECT_EQ(window_->take_endings().failed, 1U);
 
-  window_.revive({{0}, {1}});
+  window_->revive({{0}, {1}});
   wait(0);
 
   EXPECT_EQ(take(), Offsets{0});
@@ -291,26 +245,26 @@ TEST_F(DeliveryWindowTest, AnUnreadableTimeKillsAJobUntilItIsRevived) {
 TEST_F(DeliveryWindowTest, APurgeLeavesOnlyTheJobsInFlight) {
   open({}, {0, 0});
   append({{2}, 0, 1'000'000});
-  window_.lock({0}, 1);
+  window_->lock({0}, 1);
 
-  window_.purge({10});
+  window_->purge({10});
 
-  EXPECT_EQ(window_.counts({10}), QueueCounts{.in_flight = 1});
+  EXPECT_EQ(window_->counts({10}), QueueCounts{.in_flight = 1});
   EXPECT_TRUE(acknowledge(0, kAccept));
-  EXPECT_EQ(window_.state().first_unfinished(), Offset{10});
+  EXPECT_EQ(window_->state().first_unfinished(), Offset{10});
 }
 
 TEST_F(DeliveryWindowTest, JobsFromAfterAGrowthWaitForItsEnd) {
   open({{wire::kQueueKeyOrder, "true"}}, {7});
-  window_.follow_growth(1, {1});
-  window_.follow_growth(4, {1});
+  window_->key_order().follow_growth(1, {1});
+  window_->key_order().follow_growth(4, {1});
   append({{1}, 8});
   ASSERT_EQ(take(), Offsets{0});
-  EXPECT_LT(window_.ordered_partitions(), 4U);
+  EXPECT_LT(window_->key_order().ordered_partitions(), 4U);
   ASSERT_TRUE(acknowledge(0, kAccept));
-  EXPECT_EQ(window_.ordered_partitions(), 4U);
+  EXPECT_EQ(window_->key_order().ordered_partitions(), 4U);
 
-  window_.end_growth();
+  window_->key_order().end_growth();
   wait(0);
 
   EXPECT_EQ(take(), Offsets{1});
@@ -326,20 +280,57 @@ TEST(QueueRule, ParsesDurations) {
     EXPECT_FALSE(age(bad)) << bad;
 }
 
-TEST_F(DeliveryWindowTest, AGrowthWaitsForAShortChosenDelayButNotForALongOne) {
+TEST_F(DeliveryWindowTest, AGrowthWaitsForEveryDelayAndOnlyALongOneIsDistant) {
   open({{wire::kQueueKeyOrder, "true"}}, {1, 2});
-  window_.follow_growth(1, {0});
+  window_->key_order().follow_growth(1, {0});
   take();
-  ASSERT_TRUE(
-      window_.acknowledge({{{0}, 1, kRelease, 60'000}, {{1}, 1, kRelease, 86'400'000}}, 1).ok());
-  window_.follow_growth(2, {2});
-  EXPECT_EQ(window_.ordered_partitions(), 1U);
-
+  ASSERT_TRUE(window_->acknowledge({{{0}, 1, kRelease, 60'000}}, 1).ok());
+  EXPECT_FALSE(window_->has_distant_job());
+  ASSERT_TRUE(window_->acknowledge({{{1}, 1, kRelease, 86'400'000}}, 1).ok());
+  EXPECT_TRUE(window_->has_distant_job());
+  window_->key_order().follow_growth(2, {2});
   wait(60'000);
   ASSERT_EQ(take(), Offsets{0});
   ASSERT_TRUE(acknowledge(0, kAccept));
+  EXPECT_EQ(window_->key_order().ordered_partitions(), 1U);
 
-  EXPECT_EQ(window_.ordered_partitions(), 2U);
+  EXPECT_EQ(cancel(1), wire::FoundJob::kWaiting);
+
+  EXPECT_EQ(window_->key_order().ordered_partitions(), 2U);
+}
+
+TEST_F(DeliveryWindowTest, ANewLeaderHoldsTheKeyOfALockedJobWhoseRecordIsGone) {
+  for (const bool is_trimmed : {false, true}) {
+    window_.emplace(DeliveryState(), QueueRule{}, QueueTime{});
+    open({{wire::kQueueKeyOrder, "true"}}, {7, 7, 8});
+    window_->lock({0}, 1, true);
+    wait(JobLocks::kStoreAfterMs);
+    log_.erase(log_.begin());
+    elect();
+    if (is_trimmed) window_->drop_below({1});
+    wait(0);
+    EXPECT_EQ(take(2), Offsets{2});
+
+    ASSERT_TRUE(acknowledge(0, kAccept));
+
+    EXPECT_EQ(take(2), Offsets{1});
+  }
+}
+
+TEST_F(DeliveryWindowTest, APagedRetryIsNotDelayedByAClockThatWasAhead) {
+  now_ms_ = 86'400'000;
+  open({{wire::kQueueRetryDelays, "1000"}}, {0, 0, 0, 0});
+  for (const uint64_t offset : take()) ASSERT_TRUE(acknowledge(offset, kRelease));
+  window_->set_limits({.slots = 3});
+  ASSERT_EQ(window_->state().waiting.jobs(), 4U);
+
+  now_ms_ = 0;
+  wait(0);
+  wait(999);
+  EXPECT_EQ(take(), Offsets{});
+  wait(1001);
+
+  EXPECT_EQ(take(), (Offsets{0, 1, 2}));
 }
 
 TEST_F(DeliveryWindowTest, AWorkersOwnDelayReplacesTheRetryDelayAtEveryLeader) {
@@ -347,16 +338,16 @@ TEST_F(DeliveryWindowTest, AWorkersOwnDelayReplacesTheRetryDelayAtEveryLeader) {
   open(configs, {0, 0, 0});
   take();
   ASSERT_TRUE(
-      window_
+      (*window_)
           .acknowledge(
               {{{0}, 1, kRelease, 0}, {{1}, 1, kRelease, 60'000}, {{2}, 1, kRelease, UINT64_MAX}},
               1)
           .ok());
   EXPECT_EQ(take(), Offsets{0});
-  ASSERT_TRUE(window_.acknowledge({{{0}, 1, kRelease, 0}}, 1).ok());
-  EXPECT_EQ(window_.state().dead, 1U);
+  ASSERT_TRUE(window_->acknowledge({{{0}, 1, kRelease, 0}}, 1).ok());
+  EXPECT_EQ(window_->state().dead, 1U);
 
-  window_ = DeliveryWindow(import_delivery(export_delivery(window_.state())).value(), {}, {});
+  move_to_another_cluster();
   open(configs, {0, 0, 0});
   wait(59'999);
   EXPECT_EQ(take(), Offsets{});

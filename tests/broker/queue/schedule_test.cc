@@ -25,6 +25,8 @@ void finish_schedule(ParkingModel& model, int64_t step_ms) {
 struct ScheduleCase {
   bool is_ordered = false, flips = false, trims = false;
   int upgrade_step = 0;
+  int paging_step = 0;  ///< until then, it stores as feature level 23 does
+  bool changes_jobs = false;
 };
 
 void disturb_schedule(ParkingModel& model, const ScheduleCase& how) {
@@ -36,6 +38,8 @@ void disturb_schedule(ParkingModel& model, const ScheduleCase& how) {
     model.follow(30);
   }
   if (dice.percent(10)) model.change_leader();
+  if (how.changes_jobs && dice.percent(60)) model.change_job(dice.percent(50));
+  if (how.changes_jobs && dice.percent(5)) model.flip_priorities();
   if (how.flips && dice.percent(5)) model.flip_order();
   if (how.trims && model.left() > 0 && dice.percent(5)) model.trim(dice.below(40));
   if ((!how.is_ordered || how.flips) && !how.trims && dice.percent(5)) model.revive();
@@ -46,6 +50,7 @@ void run_schedule_model(ParkingModel& model, const ScheduleCase& how) {
   const uint64_t keys = dice.percent(50) ? 5 : 300;
   for (int step = 0; step < 150 && !testing::Test::HasFailure(); ++step) {
     if (step == how.upgrade_step) model.park_in_spans();
+    if (step == how.paging_step) model.begin_paging();
     for (uint64_t left = dice.below(dice.percent(3) ? 300 : 8); left > 0; --left) {
       model.append(dice.percent(5) ? dice.below(2000) : 0,
                    dice.percent(30) ? 0 : 1 + dice.below(keys),
@@ -59,7 +64,7 @@ void run_schedule_model(ParkingModel& model, const ScheduleCase& how) {
                                                       : dice.percent(70) || how.trims ? kRelease
                                                                                       : kReject)) {
     }
-    if (how.flips || how.trims || model.window().size() >= 64) continue;
+    if (how.flips || how.trims || model.window().slots().size() >= 64) continue;
     model.expect_none_due();
     model.expect_counts();
   }
@@ -69,12 +74,13 @@ void run_schedule_model(ParkingModel& model, const ScheduleCase& how) {
 TEST(Schedule, EveryJobRunsWhenItIsDueAndIsAcceptedOnce) {
   for (uint64_t seed = 0; seed < 120 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
-    const ScheduleCase how{seed % 3 == 1, seed % 3 == 2, seed % 5 == 4, seed % 4 == 3 ? 60 : 0};
-    ParkingModel model(seed, how.is_ordered, 64);
+    const ScheduleCase how{seed % 3 == 1,          seed % 3 == 2,           seed % 5 == 4,
+                           seed % 4 == 3 ? 60 : 0, seed % 4 >= 2 ? 100 : 1, seed % 7 < 4};
+    ParkingModel model(seed, how.is_ordered, 64, false);
     run_schedule_model(model, how);
 
     EXPECT_EQ(model.left(), 0U);
-    EXPECT_EQ(model.window().state().size(), 0U);
+    EXPECT_EQ(model.window().state().row_count(), 0U);
     EXPECT_TRUE(model.window().state().schedule.is_empty());
     EXPECT_LT(model.stored_bytes(), 300U) << "only the heads remain";
   }
@@ -86,7 +92,7 @@ TEST(Schedule, RetriesOfAnOutageShareTheirRanges) {
   for (int job = 0; model.work(kRelease); ++job) model.wait(job % 2);
 
   EXPECT_EQ(model.window().counts({}).delayed, 5000U);
-  EXPECT_LT(model.window().state().size(), 40U);
+  EXPECT_LT(model.window().state().row_count(), 40U);
 }
 
 TEST(Schedule, WaitingKeysTakeNoSlotsAndAnElectionReadsNoneOfThem) {
@@ -105,7 +111,7 @@ TEST(Schedule, WaitingKeysTakeNoSlotsAndAnElectionReadsNoneOfThem) {
     ASSERT_TRUE(model.work(kAccept));
   }
 
-  EXPECT_EQ(model.window().size(), 0U);
+  EXPECT_EQ(model.window().slots().size(), 0U);
   EXPECT_EQ(model.indexed_records(), indexed);
   EXPECT_EQ(model.window().counts({}).delayed, 5000U);
   EXPECT_EQ(model.window().counts({}).waiting, 5000U);
@@ -164,7 +170,7 @@ TEST(Schedule, ItEndsAlthoughItsFirstRecordIsGoneFromANewIndex) {
 
   model.compact_first();
   model.flip_order();
-  ASSERT_FALSE(model.window().release_due());
+  ASSERT_FALSE(model.window().work_on_pages());
   finish_schedule(model, 1000);
 
   EXPECT_EQ(model.left(), 0U);
@@ -221,7 +227,7 @@ TEST(Schedule, ABacklogOfDueJobsIsReleasedInTheOrderOfItsOffsets) {
   for (uint64_t offset = 0; offset < 1000; ++offset) {
     if (offset % 300 == 0) model.change_leader();
     model.fill();
-    ASSERT_EQ(*model.window().available().begin(), Offset{offset});
+    ASSERT_EQ(model.first_available(), Offset{offset});
     ASSERT_TRUE(model.work(kAccept));
   }
 }
@@ -266,7 +272,8 @@ TEST(Schedule, APageIsReadAsItWasWritten) {
       const bool is_behind = ms <= 0 || dice.percent(30);
       jobs.push_back({next, ms, is_behind ? ms + dice.between(2, 1000) : ms,
                       dice.percent(50) ? dice.below(UINT64_MAX) : 0,
-                      static_cast<uint32_t>(dice.below(UINT32_MAX)), is_behind});
+                      static_cast<uint32_t>(dice.below(UINT32_MAX)), is_behind, false,
+                      static_cast<uint8_t>(dice.below(5))});
     }
     const Bytes bytes = encode_job_page(jobs);
 
