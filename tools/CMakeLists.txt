@@ -59,6 +59,7 @@ strandlog_library(tools
     cli/link/link_report.cc
     cli/link/link_steps.cc
     cli/link/migrate.cc
+    cli/queue/cancel.cc
     cli/queue/job_guardian.cc
     cli/queue/job_process.cc
     cli/queue/jobs.cc

@@ -249,5 +249,29 @@ def test_a_queue_is_paused_redriven_and_purged():
         browser.require_no_complaints()
 
 
+def test_single_jobs_are_cancelled_and_made_due():
+    with c.Cluster(1, {"http.anonymous.writes": "true"}) as k, contextlib.closing(Browser(k)) as browser:
+        queue_steps.create(k, "mail", "--priorities")
+
+        def act(button, result):
+            for text in (button, "Review", "Confirm"):
+                browser.press(text)
+            browser.shows(result)
+            browser.press("Close")
+
+        for value, button, result in (
+            (b"cancelled", "Cancel job", "Cancelled."),
+            (b"due", "Make due", "It is due now."),
+        ):
+            web.produce(k, "mail", value, "--delay=1d", "--priority=3")
+            c.wait_for("the job is delayed", lambda: queue_steps.counts(k, "mail")["delayed"] == 1)
+            browser.driver.get(k.http(1) + "/#/queues")
+            browser.click("mail")
+            browser.shows("Priority", "Cancel a job", "Make a job due")
+            act(button, result)
+        cluster.same(queue_steps.work(k, "mail"), [b"due"])
+        browser.require_no_complaints()
+
+
 if __name__ == "__main__":
     cases.main(__file__)

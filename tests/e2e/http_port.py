@@ -95,7 +95,7 @@ def test_shipped_queries_name_real_metrics():
             k.on_cluster("topic", "create", f"t{number}")
         web.produce(k, "t0", b"a\n")
         k.on_cluster("consume", "t0", "-g", "g", "--follow=false")
-        k.on_cluster("queue", "create", "q", "--topic=t0")
+        k.on_cluster("queue", "create", "q", "--topic=t0", "--from=end")
         c.wait_for("the queue has metrics", lambda: any("queue=" in name for name in web.metrics(k, 1)))
         samples = web.metrics(k, 1)
         topics = [name for name in samples if name.startswith("strandlog_topic_bytes")]

@@ -75,7 +75,7 @@ def test_prometheus_scrapes_and_alerts():
     with c.Cluster() as k, load.Load(k, partitions=6, clients=1, rate=200) as traffic:
         traffic.flows()
         k.on_cluster("consume", load.TOPIC, "-g", "readers", "--follow=false")
-        k.on_cluster("queue", "create", "workers", "--topic", load.TOPIC)
+        k.on_cluster("queue", "create", "workers", "--topic", load.TOPIC, "--from=end")
         subprocess.run(["kcat", "-b", k.kafka_servers, "-L"], stdout=subprocess.DEVNULL, check=True)
         for broker in (1, 2, 3):
             promtool("check", "metrics", text=web.get(k.http(broker) + "/metrics")[1])

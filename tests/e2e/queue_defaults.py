@@ -202,6 +202,7 @@ def test_a_restored_backlog_is_parked_like_any_other(archive):
 def test_keys_stay_in_order_when_partitions_are_added():
     with c.Cluster() as k:
         create(k, "q", "--ordered", partitions=2)
+        k.on_cluster("queue", "set", "q", "share.partition.growth.enable=true")
         for step, partitions in enumerate((3, 5, None)):
             web.produce(k, "q", b"".join(b"%d:%d-%d\n" % (key, key, step) for key in range(30)), "-K", ":")
             if partitions:

@@ -1,5 +1,6 @@
 """Steps that tests of queues share."""
 
+import json
 import pathlib
 
 import cluster as c
@@ -31,6 +32,20 @@ def work_until(k, name, last):
 
 def counts(k, name="q"):
     return k.json("queue", "describe", name)
+
+
+def await_counts(k, deadline=c.DEADLINE, **wanted):
+    """Of the queue "q", also while it has no leader."""
+
+    def has_them():
+        done = k.query("-s", k.servers, "queue", "describe", "q", "-o", "json")
+        return done.returncode == 0 and json.loads(done.stdout).items() >= wanted.items()
+
+    c.wait_for(f"the queue has {wanted}", has_them, deadline=deadline, quietly=True)
+
+
+def has_urgent_job(k, name="q"):
+    return any(job["priority"] == 3 for job in k.json("queue", "jobs", name, "--limit=10000"))
 
 
 def await_condition(k, text):

@@ -50,6 +50,17 @@ class Workers:
                     yield list(map(int, line.split()[1:]))
 
 
+def first_deliveries(k, count):
+    """Of a new worker that takes ten jobs at a time."""
+    workers = Workers(k, 1, 10)
+
+    def first():
+        delivered = [job for _, _, *jobs in workers.lines("got") for job in jobs]
+        return len(delivered) >= count and delivered[:count]
+
+    return c.wait_for(f"{count} jobs have run", first, quietly=True)
+
+
 def check(k, workers, is_ordered, count=JOBS, keys=KEYS):
     never = float("inf")
     last_asked, first_received, deliveries = [0] * count, [never] * (count + keys), 0

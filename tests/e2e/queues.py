@@ -316,7 +316,7 @@ def test_mistakes_change_nothing():
         k.on_cluster("offsets", "set", "group", "q", "--to", "0", "--yes")
         for code, words in (
             (6, "create q --topic q --dead-letter-topic dead"),
-            (6, "create group --topic q"),
+            (6, "create group --topic q --from end"),
             (3, "create new --topic missing"),
             (2, "create new"),
             (2, "create new --topic q --retry-delays soon"),
@@ -339,7 +339,7 @@ def test_mistakes_change_nothing():
         same(work(k, "q"), [b"$(job)"])
         k.on_cluster("queue", "delete", "q", "--yes")
         same(k.json("queue", "create", "q", "--topic=q", "--from=start")["waiting"], 1)
-        same(work(k, "q", "true", "-o", "jsonl"), [b'{"succeeded":1,"failed":0}'])
+        same(work(k, "q", "true", "-o", "jsonl"), [b'{"succeeded":1,"failed":0,"postponed":0}'])
 
 
 if __name__ == "__main__":

@@ -73,7 +73,7 @@ def test_a_start_among_deleted_records_fails_everywhere(k):
     k.on_cluster("topic", "set", "aged", "retention.ms=7d")
     between = moment()
     fill(k, "aged", numbered(3, 5))
-    k.on_cluster("queue", "create", "aged-jobs", "--topic", "aged")
+    k.on_cluster("queue", "create", "aged-jobs", "--topic", "aged", "--from=end")
 
     def check(topic):
         for kind in ("@", "record-time:"):

@@ -180,7 +180,7 @@ def test_every_replica_frees_the_index(words):
         create(k, "q", "--ordered")
         send_reminders(k, 60_000)
         c.wait_for("every replica has its index", lambda: min(sizes()[1]) > 2_000_000, quietly=True)
-        k.on_cluster(*words, "q", *["--yes"] * ("purge" in words))
+        k.on_cluster(*words, "q", *["--yes"] * ("queue" in words))
         c.wait_for("they are gone", lambda: sizes()[0] < 500_000 and max(sizes()[1]) < 10_000, quietly=True)
 
 

@@ -273,6 +273,7 @@ def add_ordered_queue(k):
     k.produce("ordered", b"hot:never", "-K", ":", "-H", "strandlog-not-before=99999999999999")
     k.produce("ordered", b"hot:\n" * 13_000 + b"other:", "-K", ":", "-z", "zstd")
     c.wait_for("the key is parked", lambda: k.json("queue", "describe", "turns")["oldest_ms"] > 0)
+    k.on_cluster("queue", "set", "turns", "share.partition.growth.enable=true", code=None)  # from level 24
     k.on_cluster("topic", "add-partitions", "ordered", "-p", "2")
     k.produce("ordered", b"other:", "-K", ":", "-p", "1")
 

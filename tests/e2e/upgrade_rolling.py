@@ -16,6 +16,7 @@ import cases
 import cluster as c
 import pytest
 from daemons import Daemons
+from queue_steps import work_until
 from upgrade_steps import advance_link, begin_link, fail_over, start_linked
 
 pytestmark = pytest.mark.standalone
@@ -264,6 +265,47 @@ def test_an_upgrade_keeps_what_any_broker_would_have_kept():
             "health names the difference",
             lambda: (done := k.run_new(1, "health")).returncode == 11 and done.stdout,
         )
+
+
+def test_retries_and_dead_and_scheduled_jobs_survive():
+    expected = {"waiting": 0, "in_flight": 0, "delayed": 300, "dead": 100, "revivable": 100}.items()
+
+    def await_jobs():
+        def has_them():
+            done = k.run_new(1, "queue", "describe", "q", "-o", "json")
+            return done.returncode == 0 and json.loads(done.stdout).items() >= expected
+
+        c.wait_for("the queue has its jobs", has_them)
+
+    with OldClient(3) as k:
+        for broker in BROKERS:
+            k.start(broker, programs=OLD)
+        k.initialize()
+        k.on_cluster("topic", "create", "q", "-r", "3")
+        k.on_cluster("queue", "create", "q", "--topic=q", "--retry-delays=1h")
+        k.produce("q", b"0\n1\n2\n" * 100)
+        k.produce("q", b"scheduled\n" * 200, "--delay=1d")
+        words = ("queue", "work", "q", "--reject-status=2", "--", "sh", "-c", "exit $(cat)")
+        with subprocess.Popen([k.tool, "-s", k.servers, *words], stderr=subprocess.DEVNULL) as worker:
+            await_jobs()
+            worker.terminate()
+
+        for broker in BROKERS:
+            k.stop(broker)
+            k.start(broker, programs=c.BIN)
+            k.wait_healthy()
+            await_jobs()
+        c.wait_for("the level rises", lambda: k.levels()[1] == 24)
+
+        k.programs = c.BIN
+        for broker in BROKERS:
+            k.on_cluster("partition", "transfer-leader", "q/0", "--to", str(broker))
+            await_jobs()
+        k.on_cluster("queue", "redrive", "q")
+        for job in ("q/0@1", "q/0@300"):
+            k.on_cluster("queue", "make-due", "q", job)
+        k.produce("q", b"last\n")
+        assert sorted(work_until(k, "q", b"last")) == [b"1", *[b"2"] * 100, b"last", b"scheduled"]
 
 
 def compact_with_each_leader(k):

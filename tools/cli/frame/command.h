@@ -153,6 +153,8 @@ Command queue_work_command();
 Command queue_redrive_command();
 Command queue_jobs_command();
 Command queue_purge_command();
+Command queue_cancel_command();
+Command queue_make_due_command();
 std::vector<Command> profile_commands();
 std::vector<Command> cluster_config_commands();
 std::vector<Command> connection_commands();

@@ -16,7 +16,12 @@ Report report_of_jobs(const std::vector<client::JobDescription>& jobs) {
   const std::vector<std::string> states = job_states();
   const auto or_null = [](const std::string& text) { return text.empty() ? Json() : Json(text); };
   Report report{.document = Json::array()};
-  Table table({"JOBS", "COUNT", "STATE", "DELIVERIES", "FAILURES", "UNTIL", "HOLDER"});
+  const bool has_priorities =
+      std::ranges::any_of(jobs, [](const auto& job) { return job.priority.has_value(); });
+  std::vector<std::string> head{"JOBS",     "COUNT", "STATE", "DELIVERIES",
+                                "FAILURES", "UNTIL", "HOLDER"};
+  if (has_priorities) head.emplace_back("PRIORITY");
+  Table table(std::move(head));
   for (const client::JobDescription& job : jobs) {
     const std::string& state = states.at(static_cast<size_t>(job.state));
     const std::string until = job.due_ms == 0 ? "" : rfc3339(job.due_ms);
@@ -29,6 +34,7 @@ Report report_of_jobs(const std::vector<client::JobDescription>& jobs) {
                                {"state", state},
                                {"deliveries", has_counts ? Json(job.deliveries) : Json()},
                                {"failures", has_counts ? Json(job.failures) : Json()},
+                               {"priority", job.priority ? Json(*job.priority) : Json()},
                                {"until", or_null(until)},
                                {"member", or_null(job.member)},
                                {"client", or_null(job.client_id)},
@@ -36,10 +42,15 @@ Report report_of_jobs(const std::vector<client::JobDescription>& jobs) {
     report.names.push_back(name_of(job));
     std::string holder = job.state == client::JobState::kInFlight ? "(gone)" : "-";
     if (!job.member.empty()) holder = job.client_id + (job.host.empty() ? "" : " at " + job.host);
-    table.add({name_of(job), std::to_string(job.count), state,
-               has_counts ? std::to_string(job.deliveries) : "-",
-               has_counts ? std::to_string(job.failures) : "-", until.empty() ? "-" : until,
-               holder});
+    std::vector<std::string> row{name_of(job),
+                                 std::to_string(job.count),
+                                 state,
+                                 has_counts ? std::to_string(job.deliveries) : "-",
+                                 has_counts ? std::to_string(job.failures) : "-",
+                                 until.empty() ? "-" : until,
+                                 holder};
+    if (has_priorities) row.push_back(job.priority ? std::to_string(*job.priority) : "-");
+    table.add(std::move(row));
   }
   report.table = table.text();
   return report;
@@ -112,7 +123,7 @@ Command queue_jobs_command() {
           .positionals = {{.name = "NAME", .help = "the queue"}},
           .examples = {"strandlog queue jobs mail --state dead"},
           .json = R"([{"topic","partition","offset","last_offset","count","state","deliveries",)"
-                  R"("failures","until","member","client","host"},…])",
+                  R"("failures","priority","until","member","client","host"},…])",
           .exits = asking({{Exit::kNotFound, "no such queue or partition"}}),
           .handler = list_queue_jobs};
 }

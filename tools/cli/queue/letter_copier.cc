@@ -3,12 +3,15 @@
 #include <algorithm>
 
 #include "base/decimal.h"
+#include "base/option_types.h"
+#include "strandlog/keys.h"
 #include "strandlog/queue.h"
 #include "tools/cli/frame/producing.h"
 
 namespace strandlog::tools {
 namespace {
 
+constexpr size_t kLongestIndexedKey = 4096;
 constexpr std::string_view kLetterPrefix = "__dlq.errors.";
 
 std::string letter_field(const client::ConsumedRecord& letter, const char* field) {
@@ -165,17 +168,66 @@ Result<void> LetterCopier::check_skipping(const std::string& topic) {
                                     "its dead jobs permanently"};
 }
 
-Result<void> LetterCopier::check_copying(const std::string& topic) {
-  if (invocation_.values.flag("force") || !may_copy_to_.insert(topic).second) return {};
-  ASSIGN(auto source, lift(client_.admin().describe_topic(topic)));
-  if (source.settings["cleanup.policy"].find("compact") == std::string::npos) return {};
+// The copies of the key's earlier dead jobs do not count.
+Result<bool> LetterCopier::has_newer_record(const Job& job, const std::string& key) {
+  const std::string& topic = job.first.topic;
+  const auto is_copy = [&](const client::Header& one) {
+    return one.key == "strandlog-queue" && one.value == topic + "/" + queue_.name;
+  };
+  ASSIGN(auto keys, lift(client_.key_reader()));
+  for (client::KeyHistory page{.records = {}, .next = job.second + 1}; !page.is_end;) {
+    ASSIGN(page, lift(keys.history(topic, key, page.next, 16)));
+    for (const client::ConsumedRecord& record : page.records) {
+      if (std::ranges::none_of(record.headers, is_copy)) return true;
+    }
+  }
+  return false;
+}
+
+Result<bool> LetterCopier::may_copy(const Job& job, const std::optional<std::string>& key) {
+  const std::string& topic = job.first.topic;
+  if (!settings_.contains(topic)) {
+    ASSIGN(const auto source, lift(client_.admin().describe_topic(topic)));
+    settings_[topic] = source.settings;
+  }
+  std::map<std::string, std::string>& settings = settings_[topic];
+  const bool is_forced = invocation_.values.flag("force");
+  const auto config = queue_.configs.find("share.key.replace.enable");
+  const bool replaces = config != queue_.configs.end() && lowercase(config->second) == "true";
+  bool supersedes = settings["cleanup.policy"].contains("compact");
+  if (settings["key.index"] == "true" && key && key->size() <= kLongestIndexedKey &&
+      (replaces || !is_forced)) {
+    ASSIGN(const bool is_outdated, has_newer_record(job, *key));
+    if (is_outdated && replaces) return false;
+    supersedes |= is_outdated;
+  }
+  if (!supersedes || is_forced) return true;
   return Error{Code::kConflict, "topic " + topic +
-                                    " is compacted, so the copies of dead jobs would replace the "
-                                    "newer values of their keys; to do that, add --force"};
+                                    " is compacted or has an index of keys, so the copies of dead "
+                                    "jobs would replace the newer values of their keys; to do "
+                                    "that, add --force"};
+}
+
+// A restore or a link gives a queue another ID, and then the subscriptions show what it continues.
+bool LetterCopier::is_of_deleted_queue(const client::ConsumedRecord& letter, const Job& job) {
+  const std::string id = letter_field(letter, "group.id");
+  const std::string kept_by = letter_field(letter, "revivable");
+  const std::string topic = topic_ids_[job.first.topic] + "/";
+  if (const auto found = queue_.partitions.find(job.first); found != queue_.partitions.end()) {
+    if (kept_by == topic + std::to_string(found->second.subscription) ||
+        std::ranges::count(found->second.former_ids, kept_by) > 0)
+      return false;
+  }
+  if (id.empty() || queue_.id.empty()) return kept_by.starts_with(topic);
+  return id != queue_.id && id.starts_with(queue_.id.substr(0, queue_.id.find('/') + 1));
 }
 
 // A letter says which state of the queue keeps its job: "TOPIC-ID/SUBSCRIPTION".
 Result<bool> LetterCopier::needs_copy(const client::ConsumedRecord& letter, const Job& job) {
+  if (is_of_deleted_queue(letter, job)) {
+    ++outcome_.foreign;
+    return false;
+  }
   const auto range = expired_.upper_bound(job);
   const bool is_expired =
       range != expired_.end() && range->first.first == job.first && range->second <= job.second;
@@ -218,12 +270,20 @@ Result<std::optional<client::Record>> LetterCopier::copy_of(const client::Consum
     print_warning(name_of_job(job) + " no longer exists");
     return {std::nullopt};
   }
-  TRY(check_copying(source.topic));
+  ASSIGN(const bool is_current, may_copy(job, found[0].key));
+  if (!is_current) {
+    ++outcome_.replaced;
+    return {std::nullopt};
+  }
   auto& headers = found[0].headers;
   // Its time has come, or was unreadable.
   std::erase_if(headers, [](const client::Header& one) {
     return one.key.starts_with(kLetterPrefix) || one.key == "strandlog-queue" ||
            one.key == client::kNotBeforeHeader;
+  });
+  std::erase_if(headers, [](const client::Header& one) {
+    const std::string digit(trimmed(one.value.value_or("")));
+    return one.key == client::kPriorityHeader && (digit.size() != 1 || digit < "0" || digit > "3");
   });
   // The topic still knows the original's ID, and would not store the copy.
   for (client::Header& header : headers) {

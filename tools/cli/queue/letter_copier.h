@@ -14,6 +14,8 @@ class LetterCopier {
   using Job = std::pair<client::TopicPartition, int64_t>;
   struct Outcome {
     uint64_t copied = 0;
+    uint64_t foreign = 0;   ///< the letters of a deleted queue with this name
+    uint64_t replaced = 0;  ///< or cancelled, by a newer record of their key
     std::set<Job> missing;  ///< their letters have no copy, and their records are gone
     std::set<Job> failed;   ///< their letters are appended again for the next run
     std::set<Job> settled;  ///< the expired jobs that had a letter, whatever became of them
@@ -38,7 +40,10 @@ class LetterCopier {
   Result<Records> read_original(const client::TopicPartition& where, int64_t offset,
                                 std::optional<int64_t> died_ms);
   Result<void> check_skipping(const std::string& topic);
-  Result<void> check_copying(const std::string& topic);
+  Result<bool> has_newer_record(const Job& job, const std::string& key);
+  /// False if a newer record has replaced or cancelled the job.
+  Result<bool> may_copy(const Job& job, const std::optional<std::string>& key);
+  bool is_of_deleted_queue(const client::ConsumedRecord& letter, const Job& job);
   Result<bool> needs_copy(const client::ConsumedRecord& letter, const Job& job);
   /// Nothing if the letter is not to be copied.
   Result<std::optional<client::Record>> copy_of(const client::ConsumedRecord& letter);
@@ -56,7 +61,7 @@ class LetterCopier {
   Offsets positions_;
   std::map<client::TopicPartition, client::Ends> ends_;
   std::map<std::string, std::string> topic_ids_;
-  std::set<std::string> may_copy_to_;
+  std::map<std::string, std::map<std::string, std::string>> settings_;  ///< by topic
   std::map<Job, int64_t> expired_;  ///< the beginning of each range, by its end
   Outcome outcome_;
 };

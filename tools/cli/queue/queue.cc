@@ -70,6 +70,7 @@ Report report_of_queues(const std::vector<client::QueueDescription>& all,
 Report report_of_queue(const client::QueueDescription& queue) {
   Report report = report_of_queues({queue});
   report.document = Json(report.document[0]);
+  report.document["id"] = queue.id;
   report.document["configs"] = queue.configs;
   report.document["partitions"] = Json::array();
   Table table = progress_table({"PARTITION", "START"});
@@ -139,17 +140,20 @@ Result<Exit> create_queue(Invocation& invocation) {
   if (spec.topics.empty()) return Error{Code::kInvalidArgument, "--topic is required"};
   const OptionValues& values = invocation.values;
   ASSIGN(spec.configs, queue_configs(values));
-  const std::string from = lowercase(values.text("from"));
-  if (from == "start") spec.configs["share.auto.offset.reset"] = "earliest";
+  const std::string from = values.has("from") ? lowercase(values.text("from")) : "";
+  if (values.has("from"))
+    spec.configs["share.auto.offset.reset"] = from == "start" ? "earliest" : "latest";
   if (values.flag("ordered")) spec.configs["share.key.order.enable"] = "true";
+  if (values.flag("priorities")) spec.configs["share.priority.enable"] = "true";
+  if (values.flag("replace-by-key")) spec.configs["share.key.replace.enable"] = "true";
   ASSIGN(auto client, invocation.connect());
   auto admin = client.admin();
   for (const std::string& topic : spec.topics) TRY(find_topic(invocation, admin, topic));
   Offsets starts;
-  if (from != "start" && from != "end") {
+  if (values.has("from") && from != "start" && from != "end") {
     ASSIGN(starts, queue_offsets(invocation, client, spec.topics, {}, "from"));
   }
-  if (invocation.values.has("dead-letter-topic") && !admin.describe_queue(spec.name).ok())
+  if (values.has("dead-letter-topic") && !admin.describe_queue(spec.name).ok())
     TRY(ensure_dead_letter_topic(invocation, admin));
   auto created = lift(admin.create_queue(spec));
   if (!created.ok()) return explained(invocation, created.error());
@@ -273,8 +277,8 @@ OptionTable queue_options() {
            .help = "the topic with the jobs; required, and may be a list"},
           {.name = "from",
            .unit = "POS",
-           .fallback = "end",
-           .help = "the first job: start, end, or another position as for consume --from"},
+           .help = "the first job: start, end, or another position as for consume --from; "
+                   "required if a topic has records"},
           skip_deleted_option(),
           {.name = "max-deliveries",
            .type = OptionType::kInteger,
@@ -293,6 +297,13 @@ OptionTable queue_options() {
           {.name = "ordered",
            .type = OptionType::kBool,
            .help = "deliver the jobs of each key one at a time, in order"},
+          {.name = "replace-by-key",
+           .type = OptionType::kBool,
+           .help = "a record replaces the waiting job of its key, and a tombstone cancels it; sets "
+                   "key.index=true on the topics"},
+          {.name = "priorities",
+           .type = OptionType::kBool,
+           .help = "deliver urgent jobs first; see produce --priority"},
           {.name = "lock-timeout",
            .type = OptionType::kDuration,
            .unit = "s",
@@ -306,7 +317,7 @@ OptionTable queue_set_options() {
   OptionTable options;
   for (Option option : queue_options()) {
     if (option.name == "topic" || option.name == "from" || option.name == "skip-deleted" ||
-        option.name == "ordered")
+        option.type == OptionType::kBool)
       continue;
     option.fallback = {};
     options.push_back(std::move(option));
@@ -327,14 +338,14 @@ std::vector<Command> queue_commands() {
       R"("waiting","in_flight","delayed","dying","dead","oldest_ms","revivable")";
   const std::string summary = R"({"queue","topics","members","paused","complete",)" + progress;
   const std::string details =
-      summary + R"(,"configs","partitions":[{"topic","partition","start",)" + progress + "}]}";
+      summary + R"(,"id","configs","partitions":[{"topic","partition","start",)" + progress + "}]}";
   return {
       {.path = "queue create",
        .summary = "create a queue that hands a topic's records to workers",
        .options = queue_options(),
        .positionals = {name},
        .examples = {"strandlog queue create mail --topic orders --from start",
-                    "strandlog queue create billing --topic orders --ordered --retry-delays 1s,1m"},
+                    "strandlog queue create billing --topic orders --from end --ordered"},
        .json = details,
        .exits = asking({{Exit::kNotFound, "no such topic"},
                         {Exit::kConflict, "a queue or a consumer group has this name"}}),
@@ -378,6 +389,8 @@ std::vector<Command> queue_commands() {
        .handler = pause_queue<false>},
       queue_jobs_command(),
       queue_work_command(),
+      queue_cancel_command(),
+      queue_make_due_command(),
       queue_redrive_command(),
       queue_rewind_command(),
       queue_purge_command(),

@@ -57,6 +57,11 @@ Result<Redriven> redrive_all(const Invocation& invocation, client::Client& clien
                     " before this:");
     return copied.error();
   }
+  if (letters.foreign > 0)
+    invocation.note("skipped " + counted(letters.foreign, "letter") +
+                    " of a deleted queue with this name");
+  if (letters.replaced > 0)
+    invocation.note("skipped " + counted(letters.replaced, "job") + " with a newer record");
   const uint64_t gone = revived->forgotten + offsets_in(revived->expired) - letters.settled.size();
   if (gone > 0)
     print_warning("cannot return " + counted(gone, "dead job") + ": no record or letter is left");
@@ -89,26 +94,25 @@ Result<Exit> redrive_queue(Invocation& invocation) {
 }  // namespace
 
 Command queue_redrive_command() {
-  return {
-      .path = "queue redrive",
-      .summary = "make a queue's dead jobs waiting again",
-      .options =
-          {{.name = "force",
-            .type = OptionType::kBool,
-            .help =
-                "copy jobs from their letters even to a compacted topic, where they replace the "
-                "newer values of their keys; and skip the jobs of a deleted topic"}},
-      .positionals = {{.name = "NAME", .help = "the queue"},
-                      {.name = "JOB",
-                       .help = "only these, as `queue jobs` names them: mail/0@7 or mail/0@7-9",
-                       .required = false,
-                       .repeated = true}},
-      .examples = {"strandlog queue redrive mail"},
-      .json = R"({"redriven","missing","failed"})",
-      .exits = asking({{Exit::kNotFound, "no such queue, or its dead-letter topic is deleted"},
-                       {Exit::kConflict, "a job must be copied to a compacted or deleted topic"},
-                       {Exit::kPartial, "some jobs could not be returned"}}),
-      .handler = redrive_queue};
+  return {.path = "queue redrive",
+          .summary = "make a queue's dead jobs waiting again",
+          .options = {{.name = "force",
+                       .type = OptionType::kBool,
+                       .help = "copy jobs from their letters even to a compacted or indexed topic, "
+                               "where they replace the "
+                               "newer values of their keys; and skip the jobs of a deleted topic"}},
+          .positionals = {{.name = "NAME", .help = "the queue"},
+                          {.name = "JOB",
+                           .help = "only these, as `queue jobs` names them: mail/0@7 or mail/0@7-9",
+                           .required = false,
+                           .repeated = true}},
+          .examples = {"strandlog queue redrive mail"},
+          .json = R"({"redriven","missing","failed"})",
+          .exits = asking(
+              {{Exit::kNotFound, "no such queue, or its dead-letter topic is deleted"},
+               {Exit::kConflict, "a job must be copied to a compacted, indexed or deleted topic"},
+               {Exit::kPartial, "some jobs could not be returned"}}),
+          .handler = redrive_queue};
 }
 
 }  // namespace strandlog::tools

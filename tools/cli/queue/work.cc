@@ -40,8 +40,10 @@ class JobRunner {
       }
     }
     invocation_.note(counted(succeeded_, "job") + " succeeded, " + counted(failed_, "attempt") +
-                     " failed");
-    invocation_.print({{{"succeeded", succeeded_}, {"failed", failed_}}});
+                     " failed" +
+                     (postponed_ == 0 ? "" : ", " + std::to_string(postponed_) + " postponed"));
+    invocation_.print(
+        {{{"succeeded", succeeded_}, {"failed", failed_}, {"postponed", postponed_}}});
     if (!goes_on.ok()) return goes_on.error();
     return interrupted() ? Exit::kInterrupted : Exit::kDone;
   }
@@ -147,6 +149,13 @@ class JobRunner {
       queue_.renew(one.job);
       return false;
     }
+    const OptionValues& values = invocation_.values;
+    if (values.has("postpone-status") && end->status == values.integer("postpone-status")) {
+      const auto delay = chosen_delay(one, job_name(one.job.where, one.job.offset));
+      queue_.postpone(one.job, delay.value_or(values.duration("postpone-delay")));
+      ++postponed_;
+      return true;
+    }
     ++(end->failure.empty() ? succeeded_ : failed_);
     end->failure.empty() ? queue_.accept(one.job) : fail(one, *end);
     return true;
@@ -175,7 +184,7 @@ class JobRunner {
     if (!one.delay) return std::nullopt;
     const auto delay = one.delay->read();
     if (delay.ok()) return *delay;
-    print_warning(name + " gets the queue's retry delay: " + delay.error().text);
+    print_warning(name + " gets the usual delay: " + delay.error().text);
     return std::nullopt;
   }
 
@@ -208,7 +217,7 @@ class JobRunner {
   const JobGuardian& guardian_;
   std::list<Running> running_;
   Clock::time_point last_start_;
-  uint64_t succeeded_ = 0, failed_ = 0;
+  uint64_t succeeded_ = 0, failed_ = 0, postponed_ = 0;
 };
 
 /// "PID@HOST", by which `queue jobs` shows the holder of a job.
@@ -219,6 +228,10 @@ std::string worker_name() {
 }
 
 Result<Exit> work_on_queue(Invocation& invocation) {
+  const OptionValues& values = invocation.values;
+  if (values.has("postpone-status") && values.has("reject-status") &&
+      values.integer("postpone-status") == values.integer("reject-status"))
+    return Error{Code::kInvalidArgument, "--postpone-status and --reject-status must differ"};
   ASSIGN(std::string program, find_program(invocation.positionals[1]));
   std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, exit statuses are lost
   ASSIGN(const auto guardian, JobGuardian::start());
@@ -261,10 +274,22 @@ Command queue_work_command() {
                    .min = 1,
                    .max = 255,
                    .help = "this exit status rejects the job, so it is dead without a retry"},
+                  {.name = "postpone-status",
+                   .type = OptionType::kInteger,
+                   .min = 1,
+                   .max = 255,
+                   .help = "this exit status postpones the job, which is no failure"},
+                  {.name = "postpone-delay",
+                   .type = OptionType::kDuration,
+                   .unit = "s",
+                   .fallback = "1m",
+                   .min = 0,
+                   .max = 31'536'000'000,
+                   .help = "for how long, unless the command chooses a delay"},
                   {.name = "delay-from-fd3",
                    .type = OptionType::kBool,
-                   .help = "a command that fails may write its retry delay, such as 90s, to file "
-                           "descriptor 3"}},
+                   .help = "a command that fails or postpones may write its delay, such as 90s, to "
+                           "file descriptor 3"}},
       .positionals = {{.name = "NAME", .help = "the queue"},
                       {.name = "COMMAND",
                        .help = "after --: a program and its arguments, run without a shell. Its "
@@ -273,7 +298,7 @@ Command queue_work_command() {
                        .repeated = true}},
       .examples = {"strandlog queue work mail --jobs 8 -- ./send-mail",
                    "strandlog queue work mail --until-empty -- wc -c"},
-      .json = R"({"succeeded","failed"}, after the output of the jobs)",
+      .json = R"({"succeeded","failed","postponed"}, after the output of the jobs)",
       .exits = asking({{Exit::kNotFound, "no such queue"}}),
       .handler = work_on_queue};
 }

@@ -134,6 +134,8 @@ const char* kind_name(EntryKind kind) {
       return "queue-snapshot";
     case EntryKind::kQueueChanges:
       return "queue-changes";
+    case EntryKind::kQueuePages:
+      return "queue-pages";
   }
   return "unknown";
 }

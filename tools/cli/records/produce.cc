@@ -101,6 +101,7 @@ class Feed {
     producer_ = &producer;
     partitions_ = partitions;
     if (values.has("delay")) delay_ = values.duration("delay");
+    if (values.has("priority")) priority_ = std::to_string(values.integer("priority"));
     TRY(values.text("format") == "raw"
             ? run_raw(descriptor)
             : run_lines(descriptor, shape_.json || values.flag("text"), values.flag("quiet")));
@@ -205,6 +206,7 @@ class Feed {
     if (delay_)
       record.headers.push_back(
           {client::kNotBeforeHeader, std::to_string(wall_now_ms() + delay_->count())});
+    if (priority_) record.headers.push_back({client::kPriorityHeader, *priority_});
     if (guarded_) {
       ++offered_;
       return guarded_->add(std::move(record));
@@ -239,6 +241,7 @@ class Feed {
   std::optional<double> rate_;
   std::optional<GuardedAppend> guarded_;
   std::optional<milliseconds> delay_;
+  std::optional<std::string> priority_;
   Clock::time_point begun_;
   uint64_t offered_ = 0;
   uint64_t refused_ = 0;
@@ -413,6 +416,12 @@ std::vector<Command> produce_commands() {
              .min = 0,
              .max = 315'360'000'000,
              .help = "queues deliver each record only this long after it is sent"},
+            {.name = "priority",
+             .type = OptionType::kInteger,
+             .min = 0,
+             .max = 3,
+             .help =
+                 "for queues with --priorities: 3 is the most urgent, and a job without it has 1"},
             {.name = "partition",
              .flag = 'p',
              .type = OptionType::kInteger,
