@@ -54,10 +54,13 @@ public class Jobs {
   }
 
   // Each of these starts the workers, and returns what opens a producer.
-  Callable<Step> kafka(String servers, String name) throws Exception {
-    var earliest = new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
+  Callable<Step> kafka(String servers, String name, boolean hasPriorities) throws Exception {
+    var settings = new ArrayList<AlterConfigOp>();
+    settings.add(new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET));
+    if (hasPriorities)
+      settings.add(new AlterConfigOp(new ConfigEntry("share.priority.enable", "true"), AlterConfigOp.OpType.SET));
     open(Admin.create(Map.of("bootstrap.servers", servers)))
-        .incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, name), List.of(earliest)))
+        .incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, name), settings))
         .all().get();
     for (int i = 0; i < WORKERS; i++) {
       int worker = i;
@@ -72,7 +75,12 @@ public class Jobs {
     Map<String, Object> configs = Map.of("bootstrap.servers", servers, "batch.size", 128 << 10);
     return () -> {
       var producer = open(new KafkaProducer<>(configs, new ByteArraySerializer(), new ByteArraySerializer()));
-      return () -> producer.send(new ProducerRecord<>(name, job));
+      return () -> {
+        var record = new ProducerRecord<byte[], byte[]>(name, job);
+        if (hasPriorities)
+          record.headers().add("strandlog-priority", new byte[] {(byte) ('0' + ThreadLocalRandom.current().nextInt(4))});
+        producer.send(record);
+      };
     };
   }
 
@@ -129,7 +137,8 @@ public class Jobs {
   double measure(String system, String servers, String name, int seconds) throws Exception {
     new Random(1).nextBytes(job);
     Callable<Step> producers = switch (system) {
-      case "kafka" -> kafka(servers, name);
+      case "kafka" -> kafka(servers, name, false);
+      case "priorities" -> kafka(servers, name, true);
       case "rabbit" -> rabbit(servers, name);
       default -> nats(servers, name);
     };

@@ -1,7 +1,8 @@
 """Jobs per second through one queue with three replicas, in alternating runs.
 
-Four producers and four workers use each system's Java client, with jobs of 1 KiB. KAFKA_LIBS must have the
-jars of tests/compat/clients/pom.xml. rabbitmq-server, epmd and nats-server must be on the PATH.
+Four producers and four workers use each system's Java client, with jobs of 1 KiB. With priorities, each job
+has one of the four at random. KAFKA_LIBS must have the jars of tests/compat/clients/pom.xml.
+rabbitmq-server, epmd and nats-server must be on the PATH.
 """
 
 import argparse
@@ -72,6 +73,9 @@ def run_jobs(driver, system, servers, name=None, seconds=5):
 def start_systems(stack, run, options):
     directory = os.environ.get("TMPDIR", "/var/tmp")
     systems = {"Strandlog": partial(on_strandlog, directory, partial(run, "kafka"), 1)}
+    systems["Strandlog with priorities"] = partial(on_strandlog, directory, partial(run, "priorities"), 1)
+    if options.baseline:
+        systems["Strandlog, baseline"] = partial(systems["Strandlog"], programs=options.baseline)
     if "rabbit" in options.only:
         rabbit = stack.enter_context(peer_systems.Nodes())
         systems["RabbitMQ quorum queue"] = partial(run, "rabbit", start_rabbit(rabbit))
@@ -102,6 +106,7 @@ def main():
     parser = argparse.ArgumentParser(prog="tools/bench --queues", description=__doc__)
     parser.add_argument("--queues", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--only", nargs="*", choices=peers, default=list(peers), help="these peers")
+    parser.add_argument("--baseline", metavar="DIR", help="also the programs of another build")
     parser.add_argument("--repetitions", type=int, default=3, help="default 3")
     parser.add_argument("--duration", type=int, default=5, help="seconds of each run (default 5)")
     parser.add_argument("--warm", type=int, default=300, help="least seconds of load on Kafka (default 300)")

@@ -309,7 +309,7 @@ def test_runbook():
         everything = consume(here, "finished")
         for slow, old_end, fast in zip(offsets(here, "slow"), old_ends, offsets(here, "fast"), strict=True):
             c.require(slow < old_end < fast, "the old end is not between the groups")
-        k.on_cluster("queue", "create", "jobs", "--topic", "orders")
+        k.on_cluster("queue", "create", "jobs", "--topic", "orders", "--from=end")
 
         operator = Operator(k, kafka, here)
         check_refusals(k, kafka, here, operator)

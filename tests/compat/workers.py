@@ -274,7 +274,7 @@ def test_an_accept_is_final_and_each_queue_gets_the_new_records(q):
     q.create()
     q.holder("first").end("accept", "first")
     q.started[0].kill()
-    q.k.on_cluster("queue", "create", "other", "--topic=jobs")
+    q.k.on_cluster("queue", "create", "other", "--topic=jobs", "--from=end")
     q.has_nothing_for(q.worker())
     c.same(q.worker(queue="other").take(), {"marker": 1})
     q.ends()
@@ -502,6 +502,7 @@ def test_a_retry_holds_up_only_its_key(q):
 def test_jobs_in_added_partitions_wait_for_earlier_ones(q):
     q.create("--ordered", "--lock-timeout=1h")
     first = q.holder("old", "-k", "a")
+    q.command("set", "share.partition.growth.enable=true")
     q.k.on_cluster("topic", "add-partitions", "jobs", "-p", "2")
     q.produce(["new"], "-k", "a", "-p", "1")
     second = q.worker()
@@ -567,6 +568,56 @@ def test_only_committed_transactions_are_delivered(q):
     producer.commit_transaction(c.DEADLINE)
     c.same(q.drain(worker), ["open"])
     q.ends()
+
+
+# Replacing, cancelling and priorities
+
+
+@every_client
+def test_a_record_replaces_or_cancels_the_waiting_job_of_its_key(q):
+    q.create("--replace-by-key")
+    q.produce(["a:old", "b:cancelled", "c:kept", "a:new"], "-K:")
+    producer = confluent_kafka.Producer({"bootstrap.servers": q.k.kafka_servers})
+    producer.produce("jobs", None, "b")
+    c.same(producer.flush(c.DEADLINE), 0)
+    c.same(sorted(q.drain(q.worker())), ["kept", "new"])
+    q.ends()
+
+
+@every_client
+def test_a_running_job_that_is_replaced_or_cancelled_is_not_retried(q):
+    q.create("--replace-by-key", "--retry-delays=0", "--lock-timeout=1h")
+    worker = q.holder("old", "-k", "a")
+    q.produce(["new"], "-k", "a")
+    worker.end("release", "old")
+    c.same(worker.take(), {"new": 1})
+    q.command("cancel", "--key=a")
+    worker.end("release", "new")
+    q.has_nothing_for(worker)
+    q.ends()
+
+
+@every_client
+def test_an_operator_cancels_one_delayed_job_and_makes_another_due(q):
+    q.create()
+    q.produce(["cancelled", "due"], "--delay=1h")
+    q.command("cancel", "jobs/0@0")
+    q.command("make-due", "jobs/0@1")
+    c.same(q.drain(q.worker()), ["due"])
+    q.ends()
+
+
+@every_client
+def test_an_urgent_job_passes_the_backlog_and_the_least_urgent_still_run(q):
+    q.create("--priorities")
+    q.produce([f"low{number}" for number in range(50)], "--priority=0")
+    q.produce(numbered(3000))
+    q.produce(["urgent"], "--priority=3")
+    until("the leader has indexed it", lambda: 3 in (job["priority"] for job in q.jobs("--limit=10000")))
+    ran = q.drain(q.worker())
+    c.require(ran.index("urgent") < 100, f"it was delivery {ran.index('urgent')}")
+    c.require(ran.index("low0") < ran.index("job2000"), "the least urgent jobs had no share")
+    c.same(len(ran), 3051)
 
 
 # Daily work
