@@ -121,8 +121,8 @@ void DeliveryState::begin_paging() {
 Result<void> DeliveryState::end_paging() {
   constexpr uint64_t kMaxUnpagedRows = 400'000;
   if (!is_paged) return {};
-  const Error needs_pages{Code::kUnsupported,
-                          "the queue's state needs feature level 24 in both clusters"};
+  Error needs_pages{Code::kUnsupported,
+                    "the queue's state needs feature level 24 in both clusters"};
   if (!withdrawn.empty() || row_count() > kMaxUnpagedRows) return needs_pages;
   std::vector<DeliveryRange> rows = waiting.within({{}, waiting.end()});
   std::ranges::copy(ranges(), std::back_inserter(rows));
@@ -146,7 +146,7 @@ QueueUpdate DeliveryState::whole(const std::string& queue, Index id, bool has_al
   for (const auto& [hash, key] : keys.all()) all.keys.push_back(key);
   all.dead_holds = dead_holds;
   if (is_paged) {
-    update.paging.emplace(facts);
+    update.paging = QueueUpdate::Paging{facts};
     for (size_t part = 0; part < kPagedParts; ++part)
       update.paging->pages[part] = paged(part).directory(has_all_bytes);
   } else {
@@ -172,7 +172,7 @@ QueueUpdate DeliveryState::changes(const std::string& queue, Index id) const {
   update.schedule = schedule;
   update.behind = schedule.behind.changes();
   if (is_paged) {
-    update.paging.emplace(facts);
+    update.paging = QueueUpdate::Paging{facts};
     for (size_t part = 0; part < kPagedParts; ++part)
       update.paging->changes[part] = paged(part).changes();
   } else {

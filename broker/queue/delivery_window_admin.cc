@@ -113,7 +113,7 @@ void DeliveryWindow::list_paged(Offset from, std::optional<ListedState> wanted, 
 std::vector<wire::ListedJobs> DeliveryWindow::list(Offset from, Offset log_end,
                                                    std::optional<ListedState> wanted,
                                                    size_t limit) const {
-  using enum ListedState;
+  using enum wire::ListedJobs::State;
   const DeliveryState& stored = state();
   std::vector<wire::ListedJobs> all;
   // Each source ascends. It stops at `limit` entries of its own, and the sum is cut at the end.

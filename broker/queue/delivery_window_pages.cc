@@ -25,8 +25,8 @@ void limit_wait(DeliveryRange& range, const QueueRule& rule, int64_t wall_ms) {
   const int64_t wait_ms = std::clamp<int64_t>(range.retry_at_ms - wall_ms, 0, longest_ms);
   range.retry_at_ms = wait_ms == 0 ? 0 : std::max<int64_t>(wall_ms + wait_ms, 0);
   range.has_own_delay &= wait_ms != 0;
-  range.delay_bits = static_cast<uint8_t>(
-      std::min<int>(std::bit_width(static_cast<uint64_t>(wait_ms)), DeliveryRange::kMaxDelayBits));
+  range.delay_bits = std::min(static_cast<uint8_t>(std::bit_width(static_cast<uint64_t>(wait_ms))),
+                              DeliveryRange::kMaxDelayBits);
 }
 
 }  // namespace

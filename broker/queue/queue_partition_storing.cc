@@ -23,7 +23,7 @@ Result<bool> QueuePartition::write_pages(Replica& replica) {
       return room.error();
     return log_.append(replica, EntryKind::kQueuePages, body);
   };
-  const Result<bool> is_done = log_.pages().write(
+  Result<bool> is_done = log_.pages().write(
       states(), kEntriesPerStep * context_.config.queues.entry_bytes, append_pages);
   if (!is_done.ok()) set_deadline({});
   if (is_done.ok() && !*is_done) context_.changed.insert(spec_.uid);
@@ -104,7 +104,7 @@ Result<void> QueuePartition::keep_state(Replica& replica, Index last) {
   if (!loses_snapshot && log_.first_page_entry() > last) return {};
   is_snapshotting_ = holds_up_trim_ = true;
   context_.changed.insert(spec_.uid);
-  const Error busy{Code::kBusy, "the state of the partition's queues is being moved: retry"};
+  Error busy{Code::kBusy, "the state of the partition's queues is being moved: retry"};
   if (!QueueLog::may_append_snapshot(replica)) return busy;
   ASSIGN(const bool has_pages, write_pages(replica));
   return has_pages ? append(replica, true, true) : busy;

@@ -237,7 +237,8 @@ class UpdateReader {
   }
 
   void read_paging(QueueUpdate& update) {
-    QueueUpdate::Paging& paging = update.paging.emplace();
+    update.paging = QueueUpdate::Paging{};
+    QueueUpdate::Paging& paging = *update.paging;
     const uint8_t facts = byte(kPagesKnowKeys | kPagesKnowPriorities | kPagesAreMixed);
     paging.facts = {(facts & kPagesKnowKeys) != 0, (facts & kPagesKnowPriorities) != 0,
                     (facts & kPagesAreMixed) != 0};
