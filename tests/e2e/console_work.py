@@ -266,6 +266,7 @@ def test_single_jobs_are_cancelled_and_made_due():
             web.produce(k, "mail", value, "--delay=1d", "--priority=3")
             c.wait_for("the job is delayed", lambda: queue_steps.counts(k, "mail")["delayed"] == 1)
             browser.driver.get(k.http(1) + "/#/queues")
+            browser.shows("Revivable")
             browser.click("mail")
             browser.shows("Priority", "Cancel a job", "Make a job due")
             act(button, result)
