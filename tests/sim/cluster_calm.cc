@@ -82,10 +82,16 @@ void SimCluster::cut_off_a_follower(Dice dice) {
       operator_->produce(where, topics_.at(where.topic).partitions, kProbeBytes);
     }
   }
+  std::map<GroupId, Uid> leaders;
+  for (const auto& [group, term] : before) leaders[group] = watch_.newest_leadership(group)->leader;
   disturb(number, dice);
+  auto holders = holders_of_groups();
   for (const auto& [group, term] : before) {
     Term after = watch_.newest_leadership(group)->term;
-    if (after == term) continue;
+    // After a long cut, the repair of racks may have moved the leader's own replica away.
+    const bool has_leader_moved =
+        std::ranges::count(holders[group], leaders[group], &Holders::value_type::second) == 0;
+    if (after == term || has_leader_moved) continue;
     violated("I24: " + broker(number).host() +
              " was cut off and came back, and a group it follows " + "went from term " +
              std::to_string(term.value) + " to " + std::to_string(after.value));
