@@ -179,7 +179,8 @@ def test_connections_and_members_are_named_until_they_leave(k):
         k.on_cluster("topic", "create", topic)
         k.on_cluster("offsets", "set", "watchers", topic, "--to", "start", "--yes")
     settings = {"bootstrap.servers": k.kafka_servers, "group.id": "watchers", "client.id": "app\x1b[31m"}
-    consumer = confluent_kafka.Consumer(settings | {"auto.offset.reset": "earliest"})
+    settings |= {"auto.offset.reset": "earliest", "enable.auto.commit": False}
+    consumer = confluent_kafka.Consumer(settings)
     consumer.subscribe(["watched"])
     c.wait_for("the record", lambda: consumer.poll(1))
     tail = k.launch("-s", k.servers, "tail", "-f", "watched", stdout=subprocess.PIPE)
