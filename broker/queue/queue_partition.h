@@ -46,7 +46,7 @@ class QueuePartition {
   /// Call it before the partition is destroyed, unless the broker is stopping.
   void release_holds();
   /// Appends what the queues need of the entries up to `last`, which a trim will delete. kBusy: it
-  /// goes on by itself, and a later call succeeds.
+  /// continues in the background, and a later call succeeds.
   Result<void> keep_state(Replica& replica, Index last);
   /// Of a window that has changed since the last call.
   std::optional<std::string> find_broken_invariant();

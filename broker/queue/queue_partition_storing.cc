@@ -53,7 +53,7 @@ Result<void> QueuePartition::append(Replica& replica, bool is_snapshot, bool is_
   return {};
 }
 
-// Changes go on beside the pages of a snapshot. Its last entry follows when no page is left.
+// Changes are appended between the pages of a snapshot. Its last entry follows the last page.
 void QueuePartition::flush(Replica& replica) {
   if (context_.pages.failure()) return;
   bool has_changes = false, has_new = false;
